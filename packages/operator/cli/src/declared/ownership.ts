@@ -31,7 +31,7 @@ export interface OwnershipOptions {
   /** The values of `--owner`. */
   readonly owner?: readonly string[];
   /** Waiting needs the last owners of deleted documents. */
-  readonly wait?: number | true;
+  readonly wait?: boolean;
 }
 
 /**
@@ -47,7 +47,7 @@ export async function readOwnership(
   const operator = await session.operator();
   const { gateway } = local.target;
   const repos = await readLiveRepos(operator, config);
-  const owners = await readOwnersWith(operator, config.commit, repos, wait !== undefined);
+  const owners = await readOwnersWith(operator, config.commit, repos, wait === true);
   const isRenamed = ({ ledger }: AppliedRepo): boolean => {
     if (!named.includes(ledger.gateway)) return false;
     const files = config.files.filter(({ path }) => owners.ownerOf(path)?.name === ledger.gateway);

@@ -75,7 +75,8 @@ export async function applyRepo(
   const chosen = chooseProfile(options);
   const repo = await readDeclaredRepo(session, chosen.profile, options, "references");
   showWarnings(session, repo.warnings);
-  const plan = () => makePlan(session, chosen, repo, options);
+  const wait = options.dryRun !== true && options.wait !== false;
+  const plan = () => makePlan(session, chosen, repo, { ...options, wait });
   if (chosen.kind === "ignition")
     return applyToDirectory(session, chosen.dataDirectory, await plan(), options);
   await runChange(session, options, async () => draftApply(session, await plan(), options));

@@ -53,7 +53,7 @@ const FOLLOW_UP_RULES = new Set(["service-unknown", "address-group-unknown", "in
 
 /** The options by job, in the order of the help. */
 const OPTION_GROUPS = {
-  "Any apply:": "--dry-run --wait --message --confirm-within --all --author",
+  "Any apply:": "--dry-run --wait --no-wait --message --confirm-within --all --author",
   "Files:": "--file --layer",
   "A declared repo:": "--repo --gateway --diff --prune --plan-sha256",
   "To go on after a refusal, which names the one that it needs:":

@@ -4,11 +4,16 @@ import type { WaitingCommit } from "@ringwall/wire";
 import { Command } from "commander";
 import { type CommandContext, withSession } from "../../session.ts";
 import { commitText } from "../shared/commit-result.ts";
-import { authorOption, messageOption } from "../shared/options.ts";
+import {
+  addWaitOptions,
+  authorOption,
+  messageOption,
+  type WaitOptions,
+} from "../shared/options.ts";
 import type { Draft } from "./draft.ts";
 import { runChange } from "./run-change.ts";
 
-interface ConfirmOptions {
+interface ConfirmOptions extends WaitOptions {
   readonly author?: string;
   readonly message?: string;
   readonly reject?: boolean;
@@ -16,7 +21,7 @@ interface ConfirmOptions {
 
 /** `ringwall confirm`: confirms a pending commit, which cancels its automatic rollback. */
 export function confirmCommand(context: CommandContext): Command {
-  return new Command()
+  const confirm = new Command()
     .description(
       "Confirms the pending commit. Without confirmation, the control plane rolls the commit " +
         "back at its deadline. After a restore, it may wait for this command instead.",
@@ -24,12 +29,13 @@ export function confirmCommand(context: CommandContext): Command {
     .argument("[commit]", "commit number; fails if a different commit is pending")
     .option("--reject", "roll the commit back now")
     .addOption(messageOption())
-    .addOption(authorOption())
-    .action((commit: string | undefined, options: ConfirmOptions, command: Command) =>
+    .addOption(authorOption());
+  return addWaitOptions(confirm).action(
+    (commit: string | undefined, options: ConfirmOptions, command: Command) =>
       withSession(context, command, (session) =>
         runChange(session, options, (operator) => draftDecision(operator, commit, options)),
       ),
-    );
+  );
 }
 
 async function draftDecision(

@@ -5,9 +5,10 @@ import type { Change, ModeEffect, NamedDocuments } from "@ringwall/client";
 import type { CommitAccepted } from "@ringwall/wire";
 import type { Line } from "../../output/out.ts";
 import type { SourceLocator } from "../shared/commit-result.ts";
+import type { WaitOptions } from "../shared/options.ts";
 
 /** The options that the commands which commit have in common. */
-export interface ChangeOptions {
+export interface ChangeOptions extends WaitOptions {
   readonly message?: string;
   readonly dryRun?: boolean;
   readonly author?: string;
@@ -16,7 +17,6 @@ export interface ChangeOptions {
   readonly expectClosed?: number;
   readonly expectFrozen?: number;
   readonly override?: string;
-  readonly wait?: number | true;
   /** Window of observed flows in milliseconds; default seven days. */
   readonly since?: number;
   /** List all connection changes, not only the first. */
@@ -25,7 +25,7 @@ export interface ChangeOptions {
 
 /** A change that a command has made from the live tree. */
 export interface Draft {
-  /** Puts that the base has already are left out of the commit, but `--wait` covers them. */
+  /** Puts that the base has already are left out of the commit, but the wait covers them. */
   readonly change: Omit<Change, "environment" | "dryRun" | "checkModes">;
   /** The documents that the command names. Default: those of `change`. */
   readonly named?: NamedDocuments;

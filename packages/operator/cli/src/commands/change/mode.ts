@@ -123,14 +123,15 @@ async function setMode(
           const ids = formatIdList(closedLater);
           session.out.warn(`no inbound traffic is allowed after the release of ${ids}`);
         }
-        if (mode === "enforced") await warnIfNotEnforcing(session, matched);
+        const isUnchecked = outcome.change.dryRun || options.wait === false;
+        if (mode === "enforced" && isUnchecked) await warnIfNotEnforcing(session, matched);
         return editReport(outcome, done, { mode, workloads: matched });
       },
     };
   });
 }
 
-/** The commit converges on such hosts too, so its result does not show that they stay open. */
+/** Without a wait, nothing else shows that such hosts stay open. */
 async function warnIfNotEnforcing(session: Session, ids: readonly string[]): Promise<void> {
   const chosen = new Set(ids);
   // The commit is stored, and must be reported even if no gateway answers.

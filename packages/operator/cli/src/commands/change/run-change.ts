@@ -18,7 +18,7 @@ import {
   type Operator,
   submit,
 } from "@ringwall/client";
-import type { CommitAccepted, CommitSummary } from "@ringwall/wire";
+import type { CommitSummary } from "@ringwall/wire";
 import { readSigner } from "../../connection/own-access.ts";
 import { readOwners } from "../../declared/applied-repos.ts";
 import { Authority, foreignError } from "../../declared/authority.ts";
@@ -30,16 +30,18 @@ import { openConnectionLines } from "../../output/open-connections.ts";
 import type { Line } from "../../output/out.ts";
 import type { Session } from "../../session.ts";
 import {
-  type ConvergenceResult,
   commitJson,
   confirmLines,
-  convergedLines,
   namedDocuments,
   requireAccepted,
   showWarnings,
-  waitIfRequested,
 } from "../shared/commit-result.ts";
 import { previewConnectionChanges, previewDeniedFlows } from "../shared/preview-connections.ts";
+import {
+  type ConvergenceResult,
+  convergedLines,
+  waitForChange,
+} from "../shared/wait-for-change.ts";
 import type { ChangeOptions, Draft, Outcome, Report } from "./draft.ts";
 
 /** Each round has one winner, so this many concurrent commands can all succeed. */
@@ -71,7 +73,8 @@ export async function runChange(
     const change = toChange(session, options, draft);
     await checkOwners(session, options, draft, change);
     await draft.check?.(change);
-    if (draft.settled !== undefined) return reportSettled(session, options, draft, draft.settled);
+    if (draft.settled !== undefined)
+      return reportSettled(session, options, draft, change, draft.settled);
     // Afterwards, no flow would count as newly denied.
     const asksSeen = draft.asksSeen === true && change.puts.length > 0;
     const seen = asksSeen
@@ -170,12 +173,13 @@ function withWeakened(modes: ModeEffect, ids: readonly string[]): ModeEffect {
 
 async function reportSettled(
   session: Session,
-  { dryRun = false, wait }: ChangeOptions,
+  options: ChangeOptions,
   draft: Draft,
+  change: Change,
   { data, lines }: Report,
 ): Promise<void> {
-  const converged = await waitIfRequested(session, draft.change.base.head, wait, namedOf(draft));
-  const document = { dryRun, ...data, unchanged: true, commit: null, converged };
+  const converged = await waitForChange(session, options, { change, documents: namedOf(draft) });
+  const document = { dryRun: change.dryRun, ...data, unchanged: true, commit: null, converged };
   session.out.result(document, () => [...lines, ...convergedLines(converged)]);
 }
 
@@ -199,7 +203,7 @@ async function reportOutcome(
   print([...lines, ...modeLines(draft.isolates ? { ...modes, closed: [] } : modes), ...details]);
   if (!dryRun) print([...verdict, ...confirmLines(commit)]);
 
-  const { converged, failure } = dryRun ? {} : await tryWait(session, options, draft, commit);
+  const { converged, failure } = await tryWait(session, options, draft, outcome);
   const { effect, missing } = await findConnections(session, outcome);
   const connections = effect ? connectionLines(effect, out.paint, options, seen) : [];
   print([
@@ -226,12 +230,13 @@ async function reportOutcome(
 
 async function tryWait(
   session: Session,
-  { wait }: ChangeOptions,
+  options: ChangeOptions,
   draft: Draft,
-  commit: CommitAccepted,
+  { change, commit }: Outcome,
 ): Promise<{ converged?: ConvergenceResult | undefined; failure?: OperatorError }> {
   try {
-    return { converged: await waitIfRequested(session, commit, wait, namedOf(draft)) };
+    const stored = { change, commit, documents: namedOf(draft) };
+    return { converged: await waitForChange(session, options, stored) };
   } catch (error) {
     if (error instanceof OperatorError) return { failure: error };
     throw error;

@@ -111,6 +111,18 @@ export function waitOption(): Option {
   });
 }
 
+/** `--wait` and `--no-wait`: the seconds, true or undefined for the default time, or false. */
+export interface WaitOptions {
+  readonly wait?: number | boolean;
+}
+
+/** Adds `--wait [seconds]` and `--no-wait` to a command that changes what hosts enforce. */
+export function addWaitOptions(command: Command): Command {
+  return command
+    .addOption(waitOption())
+    .option("--no-wait", "exit as soon as the change is stored, even if no host has it");
+}
+
 /** `--message`: the message of a commit. */
 export function messageOption(): Option {
   return new Option("-m, --message <text>", "commit message");
@@ -142,9 +154,8 @@ export function addCommitOptions(
     ownerOption(),
     overrideOption(),
     confirmWithinOption(),
-    waitOption(),
   ];
   for (const option of options)
     if (!without.some((flag) => flag === option.long)) command.addOption(option);
-  return command;
+  return addWaitOptions(command);
 }

@@ -525,6 +525,30 @@ importers:
         specifier: workspace:*
         version: link:../../testing/test-server
 
+  packages/operator/changes:
+    dependencies:
+      '@ringwall/basics':
+        specifier: workspace:*
+        version: link:../../base/basics
+      '@ringwall/client':
+        specifier: workspace:*
+        version: link:../client
+      '@ringwall/declared':
+        specifier: workspace:*
+        version: link:../../model/declared
+      '@ringwall/labels':
+        specifier: workspace:*
+        version: link:../../labels
+      '@ringwall/policy':
+        specifier: workspace:*
+        version: link:../../model/policy
+      '@ringwall/text-formats':
+        specifier: workspace:*
+        version: link:../../base/text-formats
+      '@ringwall/wire':
+        specifier: workspace:*
+        version: link:../../wire
+
   packages/operator/cli:
     dependencies:
       '@bufbuild/protobuf':
@@ -548,6 +572,9 @@ importers:
       '@ringwall/bus':
         specifier: workspace:*
         version: link:../../runtime/bus
+      '@ringwall/changes':
+        specifier: workspace:*
+        version: link:../changes
       '@ringwall/client':
         specifier: workspace:*
         version: link:../client

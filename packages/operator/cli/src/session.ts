@@ -1,5 +1,6 @@
 import type { Readable } from "node:stream";
 import type { Bus } from "@ringwall/bus/client";
+import type { ChangeContext } from "@ringwall/changes";
 import { type Operator, timeText } from "@ringwall/client";
 import type { Command } from "commander";
 import { BusOperator, connectOperator } from "./connection/bus-operator.ts";
@@ -7,11 +8,13 @@ import { type CommandTrace, startTrace, TracedOperator } from "./connection/comm
 import { CommitTimer } from "./connection/commit-timer.ts";
 import { requireEnvironment } from "./connection/environment.ts";
 import { InterruptibleOperator } from "./connection/interruptible-operator.ts";
+import { NO_ACCESS, readAccess } from "./connection/own-access.ts";
 import { SampleNoticeOperator } from "./connection/sample-notice.ts";
 import { SnapshotOperator } from "./connection/snapshot-file.ts";
 import { type Globals, globalsOf } from "./globals.ts";
 import { loadFailureReport } from "./load-failure-report.ts";
 import { Out, type TextSink } from "./output/out.ts";
+import { Progress } from "./output/progress.ts";
 
 /** Process-level dependencies that are injected into every command. */
 export interface CommandContext {
@@ -27,14 +30,12 @@ export interface CommandContext {
 }
 
 /** The state of one command invocation. */
-export interface Session {
+export interface Session extends ChangeContext {
   readonly out: Out;
   readonly globals: Globals;
   readonly context: CommandContext;
   /** Aborted by the first Ctrl-C or SIGTERM. */
   readonly interrupted: AbortSignal;
-  /** Connects to the control plane on first use, and returns the same client afterwards. */
-  readonly operator: () => Promise<Operator>;
   /** The NATS connection of `operator`. Undefined until it has connected, or if it has none. */
   readonly bus: () => Bus | undefined;
   /** When the command sent its commit, by `performance.now()`. Undefined if it has stored none. */
@@ -79,6 +80,11 @@ export async function withSession(
       operator,
       bus: () => bus,
       commitSentAtMs,
+      isSnapshot: false,
+      environment: globals.environment,
+      access: () => readAccess({ context, globals }),
+      warn: (text) => out.warn(text),
+      progress: () => new Progress({ context, out }),
     });
   } catch (error) {
     trace?.failed(error);
@@ -95,7 +101,12 @@ export async function withSnapshot(session: Session, file: string | undefined): 
   const estate = await SnapshotOperator.open(file);
   const operator = await requireEnvironment(estate, session.globals.environment);
   session.out.note(`using snapshot ${file}, written ${timeText(estate.time.toISOString())}`);
-  return { ...session, operator: () => Promise.resolve(operator) };
+  return {
+    ...session,
+    operator: () => Promise.resolve(operator),
+    isSnapshot: true,
+    access: () => NO_ACCESS,
+  };
 }
 
 async function connect(

@@ -173,3 +173,8 @@ function allCloses({ closes, outbound, onceEnforced: later }: ConnectionEffect):
     outbound: { opens: [], closes: leaving },
   };
 }
+
+/** True if a change closes a connection in either direction. */
+export function closesAnything({ closes, outbound }: ConnectionChanges): boolean {
+  return closes.length > 0 || (outbound !== undefined && outbound.closes.length > 0);
+}

@@ -44,6 +44,7 @@ export {
 export {
   type ConnectionEffect,
   closedByBoth,
+  closesAnything,
   computeConnectionEffect,
   connectionEffect,
   pastEffect,

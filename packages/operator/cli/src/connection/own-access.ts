@@ -1,24 +1,38 @@
+import type { Access } from "@ringwall/changes";
 import { timeText } from "@ringwall/client";
-import type { Signer } from "@ringwall/declared";
-import { type AuthorScope, readRole, readScope, readToken } from "@ringwall/keys";
-import type { Session } from "../session.ts";
+import { readRole, readScope, readToken } from "@ringwall/keys";
+import type { Globals } from "../globals.ts";
 import { findContext } from "./context.ts";
 
-/** Returns the scope in the session's credentials, if they have one. */
-export function readOwnScope({ context, globals }: Session): AuthorScope | undefined {
-  if (context.connect !== undefined) return undefined;
-  return readScope(readToken(findContext(globals).keys().token, 0));
+/** A command with a connection of its own reads no credentials. */
+interface Login {
+  readonly context: { readonly connect?: unknown };
+  readonly globals: Globals;
 }
 
-/** Returns the name and the scope in the session's credentials. */
-export function readSigner({ context, globals }: Session): Signer {
-  if (context.connect !== undefined) return { author: "", scope: "" };
+/** The access of a command without credentials. */
+export const NO_ACCESS: Access = { signer: { author: "", scope: "" } };
+
+const COMMIT_ROLES: Readonly<Record<string, Access["commitRole"]>> = {
+  author: "author",
+  operator: "operator",
+  admin: "operator",
+};
+
+/** Returns what the session's credentials say about their holder. */
+export function readAccess({ context, globals }: Login): Access {
+  if (context.connect !== undefined) return NO_ACCESS;
   const claims = readToken(findContext(globals).keys().token, 0);
-  return { author: claims.name, scope: readScope(claims)?.selector ?? "" };
+  const [scope, role] = [readScope(claims), readRole(claims)];
+  return {
+    signer: { author: claims.name, scope: scope?.selector ?? "" },
+    scope,
+    commitRole: COMMIT_ROLES[role ?? ""],
+  };
 }
 
 /** Says who the session's credentials belong to, and what they may do. Undefined without any. */
-export function describeHolder({ context, globals }: Session): string | undefined {
+export function describeHolder({ context, globals }: Login): string | undefined {
   if (context.connect !== undefined) return undefined;
   const claims = readToken(findContext(globals).keys().token, 0);
   const scope = readScope(claims);
@@ -32,15 +46,4 @@ export function describeHolder({ context, globals }: Session): string | undefine
   ]
     .filter(Boolean)
     .join(", ");
-}
-
-/**
- * Tells whether the session's credentials commit as an author or as an operator. Returns undefined for
- * lower roles, and for credentials that do not name their role.
- */
-export function readCommitRole({ context, globals }: Session): "author" | "operator" | undefined {
-  if (context.connect !== undefined) return undefined;
-  const role = readRole(readToken(findContext(globals).keys().token, 0));
-  if (role === "operator" || role === "admin") return "operator";
-  return role === "author" ? role : undefined;
 }

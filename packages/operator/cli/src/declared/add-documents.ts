@@ -1,5 +1,12 @@
 /** Writes generated documents into a repo, so that they are reviewed before they are live. */
 import { abbreviateLines, OperatorError } from "@ringwall/basics";
+import {
+  asOperatorError,
+  checkNewFiles,
+  type DeclaredRepo,
+  readDeclaredRepo,
+  treeFiles,
+} from "@ringwall/changes";
 import { count } from "@ringwall/client";
 import { Content, orderedTree, RINGWALL, render, typeOf } from "@ringwall/declared";
 import { writeRepoFiles } from "@ringwall/declared/fs";
@@ -7,8 +14,6 @@ import { admitTree, documentPath, type RulesetSpec, readTree } from "@ringwall/p
 import { type Command, Option } from "commander";
 import { stopIfInterrupted } from "../connection/interruption.ts";
 import type { Session } from "../session.ts";
-import { checkNewFiles, type DeclaredRepo, readDeclaredRepo, treeFiles } from "./declared-repo.ts";
-import { asOperatorError } from "./failure.ts";
 import { gatewayOption } from "./options.ts";
 
 const PATHS_SHOWN = 20;

@@ -1,4 +1,5 @@
 import { OperatorError } from "@ringwall/basics";
+import type { ChosenProfile } from "@ringwall/changes";
 import { IGNITION, PROFILES, type Profile } from "@ringwall/declared";
 import { type Command, Option } from "commander";
 
@@ -8,15 +9,6 @@ export interface RepoOptions {
   readonly gateway?: string;
   readonly profile: string;
   readonly dataDir?: string;
-}
-
-/** Options that satisfy the safety checks in gates.ts. */
-export interface GateOptions {
-  readonly planSha256?: string;
-  readonly allowDestructive?: boolean;
-  readonly allowDrift?: string;
-  readonly undo?: readonly string[];
-  readonly override?: string;
 }
 
 /** Adds `--repo`, `--gateway`, `--profile` and `--data-dir`. */
@@ -81,11 +73,6 @@ export function undoOption(): Option {
     "numbers of live commits that your Git checkout lacks and that may be undone",
   );
 }
-
-/** A profile and, for Ignition, the data directory that holds its live configuration. */
-export type ChosenProfile =
-  | { readonly kind: "ringwall"; readonly profile: Profile }
-  | { readonly kind: "ignition"; readonly profile: Profile; readonly dataDirectory: string };
 
 /** Reads `--profile` and `--data-dir`. Throws OperatorError `usage` for an invalid combination. */
 export function chooseProfile(options: Pick<RepoOptions, "profile" | "dataDir">): ChosenProfile {

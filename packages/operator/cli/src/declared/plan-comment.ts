@@ -1,23 +1,23 @@
 /** The comment for a pull request. It begins with everything that will stop the apply. */
 
 import type { OperatorError } from "@ringwall/basics";
+import type { PlanResult } from "@ringwall/changes";
+import { uncheckedText } from "@ringwall/changes";
 import {
   type ConnectionEffect,
   type FlowImpact,
   type ModeEffect,
   modeLines,
 } from "@ringwall/client";
+import { fileText } from "@ringwall/policy/paths";
 import { connectionParts } from "../output/connections.ts";
-import { fileText } from "../output/file-text.ts";
 import { findingLines } from "../output/findings.ts";
 import { type MarkdownPart, markdownLines } from "../output/markdown.ts";
 import { verdictLines } from "../output/observed-flows.ts";
 import { openConnectionLines } from "../output/open-connections.ts";
 import { PLAIN } from "../output/paint.ts";
-import type { PlanResult } from "./make-plan.ts";
 import { countsText, driftLines } from "./plan-view.ts";
 import { noteLines } from "./planned-view.ts";
-import { uncheckedText } from "./stale-check.ts";
 
 /** A plan and what it would do. */
 export interface CommentInput {

@@ -1,3 +1,5 @@
+import type { LastApply } from "@ringwall/changes";
+import { commitName } from "@ringwall/changes";
 import { count, timeText } from "@ringwall/client";
 import {
   firstDifference,
@@ -10,11 +12,9 @@ import {
   sortPaths,
   unifiedDiff,
 } from "@ringwall/declared";
-import { fileText } from "../output/file-text.ts";
+import { fileText } from "@ringwall/policy/paths";
 import type { Line, Out } from "../output/out.ts";
 import type { Paint } from "../output/paint.ts";
-import type { LastApply } from "./last-apply.ts";
-import { commitName } from "./live-snapshot.ts";
 
 /** Display options for a plan. */
 export interface PlanViewOptions {

@@ -1,16 +1,19 @@
 /** Presents a repo's plan together with its target, its drift and what would stop its apply. */
 
 import type { OperatorError } from "@ringwall/basics";
+import type { PlanResult } from "@ringwall/changes";
+import {
+  findRedundantOverlays,
+  foreignLines,
+  hiddenChanges,
+  uncoveredFiles,
+  warningsWithShadowed,
+} from "@ringwall/changes";
 import { count, formatIdList } from "@ringwall/client";
-import { fileText } from "../output/file-text.ts";
+import { fileText } from "@ringwall/policy/paths";
 import type { Line, Out } from "../output/out.ts";
 import type { Paint } from "../output/paint.ts";
-import { foreignLines } from "./authority.ts";
-import { hiddenChanges, uncoveredFiles } from "./gates.ts";
-import type { PlanResult } from "./make-plan.ts";
-import { findRedundantOverlays } from "./overlays.ts";
 import { driftLines, planJson, planLines, scopeLines, summaryLine } from "./plan-view.ts";
-import { warningsWithShadowed } from "./shadow-warnings.ts";
 
 /** Converts a plan, with its target and scope, to the `--json` form. */
 export function plannedToJson(planned: PlanResult, options: { readonly diff?: boolean }) {

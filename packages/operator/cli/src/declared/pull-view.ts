@@ -1,3 +1,4 @@
+import type { ChosenProfile, LiveSnapshot } from "@ringwall/changes";
 import { count, formatIdList } from "@ringwall/client";
 import {
   collectionPath,
@@ -9,12 +10,10 @@ import {
   unifiedDiff,
   withTypeRules,
 } from "@ringwall/declared";
-import { fileText } from "../output/file-text.ts";
+import { fileText } from "@ringwall/policy/paths";
 import type { Line } from "../output/out.ts";
 import type { Paint } from "../output/paint.ts";
 import type { Session } from "../session.ts";
-import type { LiveSnapshot } from "./live-snapshot.ts";
-import type { ChosenProfile } from "./options.ts";
 import { paintDiff, scopeLines, splitDiffLine } from "./plan-view.ts";
 
 /** Paths of the repo that a pull touches. */

@@ -1,8 +1,8 @@
+import type { DeclaredRepo } from "@ringwall/changes";
 import type { Host } from "@ringwall/host-import";
 import { documentPath, editUnit, ownUnitName } from "@ringwall/policy";
 import { stringify } from "yaml";
 import type { NewDocument } from "../declared/add-documents.ts";
-import type { DeclaredRepo } from "../declared/declared-repo.ts";
 
 /** Ringwall sets these labels itself, for example to mark a quarantine. */
 const OWN_LABEL_PREFIX = "ringwall/";

@@ -1,8 +1,8 @@
 import { abbreviateList, type FindingLine, OperatorError } from "@ringwall/basics";
+import type { DeclaredRepo } from "@ringwall/changes";
 import { type Dependency, kubernetesRulesets } from "@ringwall/kubernetes/policies";
 import { rulesetDocument, rulesetText } from "@ringwall/policy";
 import { addDocuments, rulesetDocuments, writtenLines } from "../declared/add-documents.ts";
-import type { DeclaredRepo } from "../declared/declared-repo.ts";
 import { verbatim } from "../output/out.ts";
 import type { Session } from "../session.ts";
 

@@ -3,7 +3,7 @@ import { count, listWorkloads, mapParallel, type Operator } from "@ringwall/clie
 import { errorAt, type Host, warningAt } from "@ringwall/host-import";
 import { partitionOf } from "@ringwall/streams";
 import { type WorkloadRecord, WorkloadSource } from "@ringwall/wire";
-import { Progress } from "../declared/progress.ts";
+import { Progress } from "../output/progress.ts";
 import type { Session } from "../session.ts";
 
 /** The outcome of registering hosts. Errors among the findings are the registrar's refusals. */

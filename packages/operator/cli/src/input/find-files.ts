@@ -2,13 +2,11 @@ import type { Dirent } from "node:fs";
 import { readdir, realpath, stat } from "node:fs/promises";
 import { join, posix, relative, sep } from "node:path";
 import { type FindingLine, OperatorError, systemCode } from "@ringwall/basics";
+import { asOperatorError, missingTargetError, overlayWarnings } from "@ringwall/changes";
 import type { LayerName } from "@ringwall/client";
 import { DOCUMENT_EXTENSION, isIgnoredFile, isSidecarName, RINGWALL } from "@ringwall/declared";
 import { mayBeFolder, readRepoTarget } from "@ringwall/declared/fs";
 import { decodeText } from "@ringwall/text-formats";
-import { asOperatorError } from "../declared/failure.ts";
-import { overlayWarnings } from "../declared/overlay-warnings.ts";
-import { missingTargetError } from "./missing-target.ts";
 import { readInput, toReadError } from "./read-input.ts";
 
 /** An input file and its contents. */

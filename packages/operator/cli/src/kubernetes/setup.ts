@@ -3,6 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { PatchStrategy, setHeaderOptions, type V1Secret } from "@kubernetes/client-node";
 import { messageOf } from "@ringwall/basics";
+import { requireAccepted } from "@ringwall/changes";
 import { type Operator, readLiveTree, submit } from "@ringwall/client";
 import {
   folderSecret,
@@ -14,7 +15,6 @@ import {
 } from "@ringwall/keys";
 import type { ModeName } from "@ringwall/policy";
 import { createToken } from "../commands/operate/create-token.ts";
-import { requireAccepted } from "../commands/shared/commit-result.ts";
 import { connectOperator } from "../connection/bus-operator.ts";
 import { formatClusterUrl } from "../connection/cluster-url.ts";
 import { stopIfInterrupted } from "../connection/interruption.ts";

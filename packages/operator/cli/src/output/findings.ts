@@ -1,5 +1,5 @@
 import type { FindingLine } from "@ringwall/basics";
-import { fileText } from "./file-text.ts";
+import { fileText } from "@ringwall/policy/paths";
 import type { Paint } from "./paint.ts";
 
 /** Orders findings by file, then line, then field path. */

@@ -1,7 +1,7 @@
 import { OperatorError, reportError } from "@ringwall/basics";
+import { fileText } from "@ringwall/policy/paths";
 import { exitCodeOf } from "../errors.ts";
 import { escapeJson, escapeTerminalLine } from "./escape.ts";
-import { fileText } from "./file-text.ts";
 import { findingLines } from "./findings.ts";
 import { columnsOf, foldMessage } from "./fold-line.ts";
 import { choosePaint, type Paint } from "./paint.ts";

@@ -1,28 +1,35 @@
 import { randomUUID } from "node:crypto";
 import { OperatorError } from "@ringwall/basics";
+import type { GateOptions } from "@ringwall/changes";
+import {
+  asOperatorError,
+  checkDigest,
+  confirmReverts,
+  definitionsIn,
+  findRefusals,
+  hiddenRevocationError,
+  isEmptied,
+  makePlan,
+  type PlanResult,
+  readDeclaredRepo,
+  runIdAfter,
+  uncheckedText,
+} from "@ringwall/changes";
 import { findDanglingReferences, type NamedDocuments, NO_EFFECT } from "@ringwall/client";
 import { type Ledger, sortPaths, writeLedger } from "@ringwall/declared";
 import { writeDataDirectory } from "@ringwall/declared/fs";
 import type { Command } from "commander";
 import { stopIfInterrupted } from "../../connection/interruption.ts";
-import { readDeclaredRepo } from "../../declared/declared-repo.ts";
-import { asOperatorError } from "../../declared/failure.ts";
-import { checkDigest, findRefusals, isEmptied } from "../../declared/gates.ts";
-import { definitionsIn } from "../../declared/live-documents.ts";
-import { runIdAfter } from "../../declared/live-snapshot.ts";
-import { makePlan, type PlanResult } from "../../declared/make-plan.ts";
 import {
   addGateOptions,
   chooseProfile,
   dataDirectoryOption,
-  type GateOptions,
   gatewayOption,
   profileOption,
   pruneOption,
   type RepoOptions,
   undoOption,
 } from "../../declared/options.ts";
-import { hiddenRevocationError } from "../../declared/overlays.ts";
 import { countsText, driftLines } from "../../declared/plan-view.ts";
 import {
   formatPlanned,
@@ -31,8 +38,6 @@ import {
   refusalJson,
   refusalLines,
 } from "../../declared/planned-view.ts";
-import { uncheckedText } from "../../declared/stale-check.ts";
-import { confirmReverts } from "../../input/reverted-commits.ts";
 import { connectionLines, connectionsJson } from "../../output/connections.ts";
 import { PLAIN } from "../../output/paint.ts";
 import type { Session } from "../../session.ts";

@@ -1,5 +1,17 @@
 import { type FindingLine, OperatorError } from "@ringwall/basics";
 import {
+  Checkout,
+  confirmReverts,
+  definitionsIn,
+  findRevertedCommits,
+  formatFindingCounts,
+  indexDigests,
+  NO_GIT,
+  type SourceLocator,
+  splitKey,
+  uncheckedText,
+} from "@ringwall/changes";
+import {
   type Change,
   effectivePuts,
   findDanglingReferences,
@@ -12,26 +24,16 @@ import {
   wireFindings,
 } from "@ringwall/client";
 import { Content, withDigest } from "@ringwall/declared";
+import { fileText } from "@ringwall/policy/paths";
 import { Command, Option } from "commander";
-import { indexDigests, splitKey } from "../../declared/file-keys.ts";
-import { definitionsIn } from "../../declared/live-documents.ts";
-import { NO_GIT, uncheckedText } from "../../declared/stale-check.ts";
 import { groupOptions } from "../../help/option-groups.ts";
-import { Checkout } from "../../input/checkout.ts";
 import { filesOf, filesOfRepo, type InputFile, isDeclaredRepo } from "../../input/find-files.ts";
 import { hiddenFindings } from "../../input/hidden-sources.ts";
 import { KubernetesManifests } from "../../input/kubernetes-manifests.ts";
 import { readSources } from "../../input/read-sources.ts";
-import { confirmReverts, findRevertedCommits } from "../../input/reverted-commits.ts";
 import { readStandardInput } from "../../input/standard-input.ts";
-import { fileText } from "../../output/file-text.ts";
 import { type CommandContext, type Session, withSession } from "../../session.ts";
-import {
-  commitText,
-  formatFindingCounts,
-  type SourceLocator,
-  showWarnings,
-} from "../shared/commit-result.ts";
+import { commitText, showWarnings } from "../shared/commit-result.ts";
 import { addCommitOptions } from "../shared/options.ts";
 import {
   addClusterEditOptions,

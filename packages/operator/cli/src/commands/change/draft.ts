@@ -1,10 +1,10 @@
 /** What a command hands to `runChange`, and what it gets back. */
 
 import type { FindingLine, OperatorError } from "@ringwall/basics";
+import type { SourceLocator } from "@ringwall/changes";
 import type { Change, ModeEffect, NamedDocuments } from "@ringwall/client";
 import type { CommitAccepted } from "@ringwall/wire";
 import type { Line } from "../../output/out.ts";
-import type { SourceLocator } from "../shared/commit-result.ts";
 import type { WaitOptions } from "../shared/options.ts";
 
 /** The options that the commands which commit have in common. */

@@ -1,23 +1,23 @@
 import { OperatorError } from "@ringwall/basics";
-import { count, findHiddenChanges, formatIdList, idOf, type ModeEffect } from "@ringwall/client";
-import { RINGWALL } from "@ringwall/declared";
-import { Command, Option } from "commander";
-import { readSigner } from "../../connection/own-access.ts";
-import { checkDigest } from "../../declared/gates.ts";
-import { sequenceOf } from "../../declared/last-apply.ts";
-import { planChange } from "../../declared/plan-change.ts";
-import { planJson, planLines, summaryLine } from "../../declared/plan-view.ts";
-import { fileText } from "../../output/file-text.ts";
-import { type CommandContext, type Session, withSession } from "../../session.ts";
-import { commitText, namedDocuments } from "../shared/commit-result.ts";
-import { addCommitOptions, ownerOption, readCount } from "../shared/options.ts";
-import type { ChangeOptions, Draft } from "./draft.ts";
 import {
+  checkDigest,
   findRollbackTarget,
+  namedDocuments,
   ownerHint,
+  planChange,
   planRollback,
   type RollbackTarget,
-} from "./rollback-plan.ts";
+  sequenceOf,
+} from "@ringwall/changes";
+import { count, findHiddenChanges, formatIdList, idOf, type ModeEffect } from "@ringwall/client";
+import { RINGWALL } from "@ringwall/declared";
+import { fileText } from "@ringwall/policy/paths";
+import { Command, Option } from "commander";
+import { planJson, planLines, summaryLine } from "../../declared/plan-view.ts";
+import { type CommandContext, type Session, withSession } from "../../session.ts";
+import { commitText } from "../shared/commit-result.ts";
+import { addCommitOptions, ownerOption, readCount } from "../shared/options.ts";
+import type { ChangeOptions, Draft } from "./draft.ts";
 import { runChange } from "./run-change.ts";
 
 interface RollbackOptions extends ChangeOptions {
@@ -62,7 +62,7 @@ export function rollbackCommand(context: CommandContext): Command {
       await runChange(session, options, () => draftRollback(session, target, options)).catch(
         (error: unknown) => {
           const isDenied = error instanceof OperatorError && error.code === "denied";
-          if (!isDenied || options.owner || readSigner(session).scope === "") throw error;
+          if (!isDenied || options.owner || session.access().signer.scope === "") throw error;
           const details = { ...error.details, hint: ownerHint([], target) };
           throw new OperatorError(error.code, error.message, details);
         },

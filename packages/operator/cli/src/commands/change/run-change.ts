@@ -5,6 +5,14 @@
 
 import { OperatorError } from "@ringwall/basics";
 import {
+  Authority,
+  changedPaths,
+  foreignError,
+  namedDocuments,
+  readOwners,
+  requireAccepted,
+} from "@ringwall/changes";
+import {
   type Change,
   type ConnectionEffect,
   confirmClosed,
@@ -19,23 +27,13 @@ import {
   submit,
 } from "@ringwall/client";
 import type { CommitSummary } from "@ringwall/wire";
-import { readSigner } from "../../connection/own-access.ts";
-import { readOwners } from "../../declared/applied-repos.ts";
-import { Authority, foreignError } from "../../declared/authority.ts";
-import { changedPaths } from "../../declared/file-keys.ts";
 import { connectionLines, connectionsJson } from "../../output/connections.ts";
 import { foldLine } from "../../output/fold-line.ts";
 import { flowVerdictJson, verdictLines } from "../../output/observed-flows.ts";
 import { openConnectionLines } from "../../output/open-connections.ts";
 import type { Line } from "../../output/out.ts";
 import type { Session } from "../../session.ts";
-import {
-  commitJson,
-  confirmLines,
-  namedDocuments,
-  requireAccepted,
-  showWarnings,
-} from "../shared/commit-result.ts";
+import { commitJson, confirmLines, showWarnings } from "../shared/commit-result.ts";
 import { previewConnectionChanges, previewDeniedFlows } from "../shared/preview-connections.ts";
 import {
   type ConvergenceResult,
@@ -146,7 +144,7 @@ async function checkOwners(
     : await findForeign(session, options, change);
   if (refusal === undefined) return;
   // Naming the owner would not help an author whose scope forbids the change.
-  if (readSigner(session).scope !== "") {
+  if (session.access().signer.scope !== "") {
     await submit(await session.operator(), { ...change, dryRun: true });
   }
   throw refusal;
@@ -161,7 +159,7 @@ async function findForeign(
   // A quarantine only marks documents, and its release restores them.
   if (paths.length === 0 || editsQuarantines === true) return undefined;
   const owners = await readOwners(session, base.head);
-  const authority = new Authority(owners, { signer: readSigner(session), named });
+  const authority = new Authority(owners, { signer: session.access().signer, named });
   return foreignError(authority.withoutNamed(authority.findForeign(paths)));
 }
 

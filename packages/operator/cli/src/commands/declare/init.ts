@@ -1,11 +1,11 @@
 import { lstat, mkdir, rm, writeFile } from "node:fs/promises";
 import { basename, join, resolve } from "node:path";
 import { messageOf, OperatorError } from "@ringwall/basics";
+import { listTargets, locateTarget } from "@ringwall/changes";
 import { count } from "@ringwall/client";
 import { environmentProblem, MANIFEST_FILE } from "@ringwall/declared";
 import { quoteShellWord } from "@ringwall/text-formats/shell-words";
 import { Command } from "commander";
-import { locateTarget } from "../../declared/declared-repo.ts";
 import { gatewayNameProblem } from "../../declared/options.ts";
 import {
   DEFAULT_GATEWAY,
@@ -13,7 +13,6 @@ import {
   starterRepo,
   targetFile,
 } from "../../declared/starter-repo.ts";
-import { listTargets } from "../../input/missing-target.ts";
 import { type CommandContext, type Session, withSession } from "../../session.ts";
 import { commandName } from "../try/dev/command-name.ts";
 

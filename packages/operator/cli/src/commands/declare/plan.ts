@@ -1,7 +1,20 @@
 import { OperatorError } from "@ringwall/basics";
 import {
+  findPlanRefusals,
+  hiddenRevocationError,
+  makePlan,
+  type PlanResult,
+  planBeforeAfter,
+  readDeclaredRepo,
+  revertError,
+  testedRepo,
+  uncheckedText,
+  warningsWithShadowed,
+} from "@ringwall/changes";
+import {
   type BeforeAfter,
   checkRecordedFlowImpact,
+  closesAnything,
   computeConnectionEffect,
   computeModeEffect,
   type FlowImpact,
@@ -14,8 +27,6 @@ import {
 } from "@ringwall/client";
 import { Command, Option } from "commander";
 import { readFlowFile } from "../../connection/flow-file.ts";
-import { readDeclaredRepo, testedRepo } from "../../declared/declared-repo.ts";
-import { makePlan, type PlanResult } from "../../declared/make-plan.ts";
 import {
   addRepoOptions,
   chooseProfile,
@@ -23,27 +34,21 @@ import {
   type RepoOptions,
   undoOption,
 } from "../../declared/options.ts";
-import { hiddenRevocationError } from "../../declared/overlays.ts";
-import { planBeforeAfter } from "../../declared/plan-before-after.ts";
 import { errorComment, planComment } from "../../declared/plan-comment.ts";
-import { findPlanRefusals } from "../../declared/plan-refusals.ts";
 import {
   formatPlanned,
   plannedToJson,
   refusalJson,
   refusalLines,
 } from "../../declared/planned-view.ts";
-import { warningsWithShadowed } from "../../declared/shadow-warnings.ts";
-import { uncheckedText } from "../../declared/stale-check.ts";
 import { ExitStatus, exitCodeOf } from "../../errors.ts";
-import { revertError } from "../../input/reverted-commits.ts";
 import { warnIfClusterHeld } from "../../output/cluster-policies.ts";
 import { connectionLines, connectionsJson } from "../../output/connections.ts";
 import { flowVerdictJson, verdictLines } from "../../output/observed-flows.ts";
 import { openConnectionLines } from "../../output/open-connections.ts";
 import { type CommandContext, type Session, withSession, withSnapshot } from "../../session.ts";
 import { showWarnings } from "../shared/commit-result.ts";
-import { closesAnything, EXIT_CHECK_FAILED, failOnOption, meetsFailOn } from "../shared/fail-on.ts";
+import { EXIT_CHECK_FAILED, failOnOption, meetsFailOn } from "../shared/fail-on.ts";
 import { flowWindowOption } from "../shared/flow-window.ts";
 import { estateOption, ownerOption } from "../shared/options.ts";
 import { previewDeniedFlows, requirePassingTests } from "../shared/preview-connections.ts";

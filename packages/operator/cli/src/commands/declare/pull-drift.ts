@@ -1,15 +1,18 @@
 import { OperatorError } from "@ringwall/basics";
+import {
+  asOperatorError,
+  type DriftConflict,
+  findOtherEnvironments,
+  makePlan,
+  pullDrift,
+  readDeclaredRepo,
+} from "@ringwall/changes";
 import { count } from "@ringwall/client";
 import { writeRepo } from "@ringwall/declared/fs";
+import { fileText } from "@ringwall/policy/paths";
 import { stopIfInterrupted } from "../../connection/interruption.ts";
-import { readDeclaredRepo } from "../../declared/declared-repo.ts";
-import { asOperatorError } from "../../declared/failure.ts";
-import { makePlan } from "../../declared/make-plan.ts";
 import { chooseProfile, type RepoOptions } from "../../declared/options.ts";
-import { findOtherEnvironments } from "../../declared/other-environments.ts";
-import { type DriftConflict, pullDrift } from "../../declared/pull-drift.ts";
 import { changeLines, changesOf, diffOf } from "../../declared/pull-view.ts";
-import { fileText } from "../../output/file-text.ts";
 import type { Session } from "../../session.ts";
 
 /** Options of `ringwall pull --drift`. */

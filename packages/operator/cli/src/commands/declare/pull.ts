@@ -1,4 +1,17 @@
 import { OperatorError } from "@ringwall/basics";
+import type { ChosenProfile } from "@ringwall/changes";
+import {
+  asOperatorError,
+  chooseLiveGateway,
+  contentsByDigest,
+  findOtherEnvironments,
+  folderOf,
+  type LiveSnapshot,
+  locateTarget,
+  readLive,
+  readPullSource,
+  requireEnvironment,
+} from "@ringwall/changes";
 import { readConfigTree } from "@ringwall/client";
 import {
   environmentProblem,
@@ -14,24 +27,13 @@ import { hasDeclaredFiles, readRepo, readRepoManifest, writeRepo } from "@ringwa
 import { Command, Option } from "commander";
 import { stopIfInterrupted } from "../../connection/interruption.ts";
 import {
-  contentsByDigest,
-  folderOf,
-  locateTarget,
-  requireEnvironment,
-} from "../../declared/declared-repo.ts";
-import { asOperatorError } from "../../declared/failure.ts";
-import { type LiveSnapshot, readLive } from "../../declared/live-snapshot.ts";
-import {
   addRepoOptions,
-  type ChosenProfile,
   chooseProfile,
   gatewayNameProblem,
   type RepoOptions,
 } from "../../declared/options.ts";
-import { findOtherEnvironments } from "../../declared/other-environments.ts";
-import { Progress } from "../../declared/progress.ts";
-import { chooseLiveGateway, readPullSource } from "../../declared/pull-source.ts";
 import { changesOf, reportPull } from "../../declared/pull-view.ts";
+import { Progress } from "../../output/progress.ts";
 import { type CommandContext, type Session, withSession } from "../../session.ts";
 import { pullDriftInto } from "./pull-drift.ts";
 

@@ -1,7 +1,7 @@
+import { checkAllFiles, readDeclaredRepo } from "@ringwall/changes";
 import { count } from "@ringwall/client";
 import { keepsLayers, layeredTree } from "@ringwall/declared";
 import { Command } from "commander";
-import { checkAllFiles, readDeclaredRepo } from "../../declared/declared-repo.ts";
 import { gatewayOption, profileOption, requireProfile } from "../../declared/options.ts";
 import { type CommandContext, type Session, withSession } from "../../session.ts";
 import { showWarnings } from "../shared/commit-result.ts";

@@ -1,4 +1,5 @@
 import type { FindingLine } from "@ringwall/basics";
+import { checkAllFiles, readDeclaredRepo, testedRepo } from "@ringwall/changes";
 import {
   count,
   countTests,
@@ -12,7 +13,6 @@ import {
 import { RINGWALL } from "@ringwall/declared";
 import { readTree } from "@ringwall/policy";
 import { Command } from "commander";
-import { checkAllFiles, readDeclaredRepo, testedRepo } from "../../declared/declared-repo.ts";
 import { ExitStatus } from "../../errors.ts";
 import { findingLines } from "../../output/findings.ts";
 import { type CommandContext, type Session, withSession, withSnapshot } from "../../session.ts";

@@ -1,11 +1,10 @@
 import { OperatorError } from "@ringwall/basics";
+import { makePlan, type PlanResult, readDeclaredRepo } from "@ringwall/changes";
 import { count } from "@ringwall/client";
 import { isSame } from "@ringwall/declared";
+import { fileText } from "@ringwall/policy/paths";
 import { Command } from "commander";
-import { readDeclaredRepo } from "../../declared/declared-repo.ts";
-import { makePlan, type PlanResult } from "../../declared/make-plan.ts";
 import { addRepoOptions, chooseProfile, type RepoOptions } from "../../declared/options.ts";
-import { fileText } from "../../output/file-text.ts";
 import { type CommandContext, withSession } from "../../session.ts";
 import { showWarnings } from "../shared/commit-result.ts";
 

@@ -1,4 +1,13 @@
 import {
+  commitName,
+  contentsByDigest,
+  type LiveSnapshot,
+  readCommit,
+  readOwners,
+  splitKey,
+  treeFiles,
+} from "@ringwall/changes";
+import {
   authorText,
   findCommit,
   idOf,
@@ -15,15 +24,11 @@ import {
   plan as planTrees,
   RINGWALL,
 } from "@ringwall/declared";
+import { fileText } from "@ringwall/policy/paths";
 import { toHex } from "@ringwall/wire";
 import { Command, Option } from "commander";
-import { readOwners } from "../../declared/applied-repos.ts";
-import { contentsByDigest, treeFiles } from "../../declared/declared-repo.ts";
-import { splitKey } from "../../declared/file-keys.ts";
-import { commitName, type LiveSnapshot, readCommit } from "../../declared/live-snapshot.ts";
 import { diffLines, paintDiff } from "../../declared/plan-view.ts";
 import { connectionLines, connectionsJson } from "../../output/connections.ts";
-import { fileText } from "../../output/file-text.ts";
 import { type CommandContext, type Session, withSession } from "../../session.ts";
 
 interface ShowOptions {

@@ -1,5 +1,5 @@
 import type { ConnectionChanges } from "@ringwall/client";
-import { type ConnectionEffect, type FlowImpact, isSafe } from "@ringwall/client";
+import { type ConnectionEffect, closesAnything, type FlowImpact, isSafe } from "@ringwall/client";
 import { Option } from "commander";
 
 /** Exit code when `--check` finds a change or drift, or a `--fail-on` condition is met. */
@@ -52,9 +52,4 @@ function opensOutside(changes: ConnectionChanges): boolean {
 
 function opensOutbound({ outbound }: ConnectionChanges): boolean {
   return outbound !== undefined && outbound.opens.length > 0;
-}
-
-/** True if a change closes a connection in either direction. */
-export function closesAnything({ closes, outbound }: ConnectionChanges): boolean {
-  return closes.length > 0 || (outbound !== undefined && outbound.closes.length > 0);
 }

@@ -1,4 +1,5 @@
 import { type FindingLine, OperatorError } from "@ringwall/basics";
+import type { SourceLocator } from "@ringwall/changes";
 import {
   type Change,
   type ClusterEdit,
@@ -11,16 +12,16 @@ import {
   wireFindings,
 } from "@ringwall/client";
 import { ignoredDomainNames } from "@ringwall/policy";
+import { fileText } from "@ringwall/policy/paths";
 import { type Command, Option } from "commander";
 import { EXIT_CODES, ExitStatus } from "../../errors.ts";
 import type { Position } from "../../input/kubernetes-manifests.ts";
 import { connectionLines, connectionsJson } from "../../output/connections.ts";
-import { fileText } from "../../output/file-text.ts";
 import { foldLine } from "../../output/fold-line.ts";
 import { flowVerdictJson, verdictLines } from "../../output/observed-flows.ts";
 import { openConnectionLines } from "../../output/open-connections.ts";
 import type { Session } from "../../session.ts";
-import { type SourceLocator, showWarnings } from "./commit-result.ts";
+import { showWarnings } from "./commit-result.ts";
 import { EXIT_CHECK_FAILED, failOnOption, meetsFailOn } from "./fail-on.ts";
 import { flowWindowOption } from "./flow-window.ts";
 import { requirePassingTests, tryFlowCheck } from "./preview-connections.ts";

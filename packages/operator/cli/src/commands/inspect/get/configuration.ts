@@ -1,4 +1,5 @@
 import { OperatorError } from "@ringwall/basics";
+import { readOwners } from "@ringwall/changes";
 import {
   count,
   effectiveFile,
@@ -9,10 +10,9 @@ import {
 } from "@ringwall/client";
 import { ownerText } from "@ringwall/declared";
 import { documentPath } from "@ringwall/policy";
+import { LAYER_WORDS } from "@ringwall/policy/paths";
 import { Command, Option } from "commander";
-import { readOwners } from "../../../declared/applied-repos.ts";
 import { type Described, descriptionLines } from "../../../output/descriptions.ts";
-import { LAYER_WORDS } from "../../../output/file-text.ts";
 import { verbatim } from "../../../output/out.ts";
 import type { Column } from "../../../output/table.ts";
 import { type CommandContext, type Session, withSession } from "../../../session.ts";

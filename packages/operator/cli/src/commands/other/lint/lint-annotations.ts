@@ -7,6 +7,7 @@ import {
   readAnnotationValues,
 } from "@ringwall/agent";
 import { type FindingLine, messageOf, OperatorError } from "@ringwall/basics";
+import { formatFindingCounts } from "@ringwall/changes";
 import { count } from "@ringwall/client";
 import { readEstateFile } from "@ringwall/devenv";
 import {
@@ -20,7 +21,7 @@ import { filesOf, type InputFile } from "../../../input/find-files.ts";
 import { decodeInput } from "../../../input/read-input.ts";
 import { readStandardInput } from "../../../input/standard-input.ts";
 import type { Session } from "../../../session.ts";
-import { formatFindingCounts, showWarnings } from "../../shared/commit-result.ts";
+import { showWarnings } from "../../shared/commit-result.ts";
 
 /** One workload's annotations and the file that they came from. */
 interface AnnotationSet extends GivenAnnotations {

@@ -1,4 +1,5 @@
 import { type FindingLine, OperatorError } from "@ringwall/basics";
+import { formatFindingCounts } from "@ringwall/changes";
 import { count } from "@ringwall/client";
 import { admitTree, PolicyTree } from "@ringwall/policy";
 import { locateInRepo } from "../../../input/file-location.ts";
@@ -7,7 +8,7 @@ import { KubernetesManifests } from "../../../input/kubernetes-manifests.ts";
 import { readSources } from "../../../input/read-sources.ts";
 import { readStandardInput } from "../../../input/standard-input.ts";
 import type { Session } from "../../../session.ts";
-import { formatFindingCounts, showWarnings } from "../../shared/commit-result.ts";
+import { showWarnings } from "../../shared/commit-result.ts";
 
 /** The control plane may have the document that such a finding misses. */
 const OUTSIDE_REFERENCES = new Set(["service-unknown", "address-group-unknown"]);

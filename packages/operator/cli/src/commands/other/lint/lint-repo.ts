@@ -1,5 +1,16 @@
 import { type FindingLine, OperatorError } from "@ringwall/basics";
 import {
+  checkNewFiles,
+  formatFindingCounts,
+  listTargets,
+  locateTarget,
+  readCommit,
+  readDeclaredRepo,
+  requireEnvironment,
+  testedRepo,
+  warningsWithShadowed,
+} from "@ringwall/changes";
+import {
   count,
   countTests,
   readConfigTree,
@@ -8,18 +19,8 @@ import {
   runTests,
 } from "@ringwall/client";
 import { EMPTY_TREE, type LiveTrees, RINGWALL } from "@ringwall/declared";
-import {
-  checkNewFiles,
-  locateTarget,
-  readDeclaredRepo,
-  requireEnvironment,
-  testedRepo,
-} from "../../../declared/declared-repo.ts";
-import { readCommit } from "../../../declared/live-snapshot.ts";
-import { warningsWithShadowed } from "../../../declared/shadow-warnings.ts";
-import { listTargets } from "../../../input/missing-target.ts";
 import { type Session, withSnapshot } from "../../../session.ts";
-import { formatFindingCounts, showWarnings } from "../../shared/commit-result.ts";
+import { showWarnings } from "../../shared/commit-result.ts";
 
 const NO_FILES: LiveTrees = { core: EMPTY_TREE, environment: EMPTY_TREE };
 

@@ -1,9 +1,9 @@
 import { OperatorError } from "@ringwall/basics";
+import { requireAccepted } from "@ringwall/changes";
 import { type Operator, readLiveTree, submit } from "@ringwall/client";
 import type { StartUpRetry } from "../../../connection/start-up-retry.ts";
 import { filesOfRepo } from "../../../input/find-files.ts";
 import { readSources } from "../../../input/read-sources.ts";
-import { requireAccepted } from "../../shared/commit-result.ts";
 
 /** Commits the example unless there is a commit already. Returns the number of its documents. */
 export async function commitExample(

@@ -12,9 +12,9 @@ import {
 import { type Ledger, type LiveTrees, Owners } from "@ringwall/declared";
 import type { TreeFile } from "@ringwall/policy";
 import type { CommitSummary } from "@ringwall/wire";
-import type { Session } from "../session.ts";
+import type { ChangeContext } from "../context.ts";
+import { fetchLedger } from "../repo/live-snapshot.ts";
 import { effectiveContent } from "./file-keys.ts";
-import { fetchLedger } from "./live-snapshot.ts";
 
 /** A repo's last apply. The repo's name is the ledger's `gateway`. */
 export interface AppliedRepo {
@@ -48,11 +48,11 @@ export async function readLiveRepos(
  * store, so a lost ledger is only a warning. With `withDeleted`, deleted documents have their last owners.
  */
 export async function readOwners(
-  session: Session,
+  context: ChangeContext,
   commit: CommitSummary | undefined,
   withDeleted = false,
 ): Promise<Owners> {
-  const operator = await session.operator();
+  const operator = await context.operator();
   const applies = commit === undefined ? [] : await listLastApplies(operator, idOf(commit));
   const repos = await mapParallel(applies, async (apply): Promise<AppliedRepo[]> => {
     try {
@@ -60,7 +60,7 @@ export async function readOwners(
     } catch (error) {
       if (!(error instanceof OperatorError && error.code === "refused")) throw error;
       const name = apply.commit?.repo || "a repo";
-      session.out.warn(`the documents of ${name} count as nobody's: ${error.message}`);
+      context.warn(`the documents of ${name} count as nobody's: ${error.message}`);
       return [];
     }
   });

@@ -13,15 +13,19 @@ import {
   type Ledger,
   type LiveTrees,
   layeredTree,
+  type Profile,
   readLedger,
 } from "@ringwall/declared";
 import { DataDirectoryReader } from "@ringwall/declared/fs";
 import { type CommitSummary, toHex } from "@ringwall/wire";
-import type { Session } from "../session.ts";
+import type { ChangeContext } from "../context.ts";
 import { asOperatorError } from "./failure.ts";
-import type { ChosenProfile } from "./options.ts";
-import { Progress } from "./progress.ts";
 import { readContents } from "./read-contents.ts";
+
+/** A profile and, for Ignition, the data directory that holds its live configuration. */
+export type ChosenProfile =
+  | { readonly kind: "ringwall"; readonly profile: Profile }
+  | { readonly kind: "ignition"; readonly profile: Profile; readonly dataDirectory: string };
 
 /** A read-only snapshot of the live configuration. */
 export interface LiveSnapshot {
@@ -42,17 +46,17 @@ type Contents = ReadonlyMap<string, Content>;
 
 /** Reads a profile's live configuration. Skips fetching files whose digest is in `known`. */
 export async function readLive(
-  session: Session,
+  context: ChangeContext,
   chosen: ChosenProfile,
   environment: string,
   known: Contents,
 ): Promise<LiveSnapshot> {
   if (chosen.kind === "ringwall") {
-    const operator = await session.operator();
+    const operator = await context.operator();
     const config = await readConfigTree(operator);
-    return readCommit(session, config, known);
+    return readCommit(context, config, known);
   }
-  const progress = new Progress(session);
+  const progress = context.progress();
   const { dataDirectory } = chosen;
   const reader = new DataDirectoryReader(dataDirectory, environment);
   const reading = await asOperatorError("", () =>
@@ -85,12 +89,12 @@ function checkOtherEnvironments(
 
 /** Reads the files and the ledger of a commit. */
 export async function readCommit(
-  session: Session,
+  context: ChangeContext,
   config: ConfigTree,
   known: Contents,
 ): Promise<LiveSnapshot> {
-  const operator = await session.operator();
-  const progress = new Progress(session);
+  const operator = await context.operator();
+  const progress = context.progress();
   const live = await readContents(operator, config.files, known, (read, all) =>
     progress.show("reading the live configuration", read, all),
   );

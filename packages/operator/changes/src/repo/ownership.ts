@@ -2,13 +2,11 @@
 import { OperatorError } from "@ringwall/basics";
 import type { ConfigTree } from "@ringwall/client";
 import type { LiveTrees, Target } from "@ringwall/declared";
-import { readSigner } from "../connection/own-access.ts";
-import { SnapshotOperator } from "../connection/snapshot-file.ts";
-import type { Checkout } from "../input/checkout.ts";
-import type { Session } from "../session.ts";
-import { type AppliedRepo, readLiveRepos, readOwnersWith } from "./applied-repos.ts";
-import { Authority } from "./authority.ts";
-import { effectiveContent } from "./file-keys.ts";
+import type { ChangeContext } from "../context.ts";
+import type { Checkout } from "../git/checkout.ts";
+import { type AppliedRepo, readLiveRepos, readOwnersWith } from "../owners/applied-repos.ts";
+import { Authority } from "../owners/authority.ts";
+import { effectiveContent } from "../owners/file-keys.ts";
 
 /** What identifies a repo on this machine. */
 export interface LocalRepo {
@@ -39,12 +37,12 @@ export interface OwnershipOptions {
  * of a named repo is a rename. Throws OperatorError `refused` if another repo has the name.
  */
 export async function readOwnership(
-  session: Session,
+  context: ChangeContext,
   config: ConfigTree,
   local: LocalRepo,
   { owner: named = [], wait }: OwnershipOptions = {},
 ): Promise<Ownership> {
-  const operator = await session.operator();
+  const operator = await context.operator();
   const { gateway } = local.target;
   const repos = await readLiveRepos(operator, config);
   const owners = await readOwnersWith(operator, config.commit, repos, wait === true);
@@ -57,8 +55,7 @@ export async function readOwnership(
   if (!named.includes(gateway)) await checkSameHistory(namesake, local);
   const own = namesake ?? repos.find(isRenamed);
   const others = repos.filter((each) => each !== own);
-  const signer =
-    operator instanceof SnapshotOperator ? { author: "", scope: "" } : readSigner(session);
+  const { signer } = context.access();
   const repo = own?.ledger.gateway ?? gateway;
   return { own, others, authority: new Authority(owners, { signer, repo, named }) };
 }

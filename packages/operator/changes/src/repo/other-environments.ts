@@ -1,6 +1,6 @@
 import { DeclaredError, type Target } from "@ringwall/declared";
 import { readRepoTarget } from "@ringwall/declared/fs";
-import { listTargets } from "../input/missing-target.ts";
+import { listTargets } from "./missing-target.ts";
 
 /** Returns the other environments that use a target's base. One with an invalid target counts. */
 export async function findOtherEnvironments(root: string, target: Target): Promise<string[]> {

@@ -1,17 +1,16 @@
 import type { LiveTrees } from "@ringwall/declared";
 import { findOperatorOnly, findOutOfScope, readTree, readVersions } from "@ringwall/policy";
-import { readOwnScope } from "../connection/own-access.ts";
-import type { Session } from "../session.ts";
+import type { ChangeContext } from "../context.ts";
+import { splitKey } from "../owners/file-keys.ts";
 import { treeFiles } from "./declared-repo.ts";
-import { splitKey } from "./file-keys.ts";
 
-/** Returns those keys of live files that are outside the scope of the session's credentials. */
+/** Returns those keys of live files that are outside the scope of the command's credentials. */
 export function findOutOfReach(
-  session: Session,
+  context: ChangeContext,
   live: LiveTrees,
   keys: readonly string[],
 ): string[] {
-  const scope = keys.length === 0 ? undefined : readOwnScope(session);
+  const scope = keys.length === 0 ? undefined : context.access().scope;
   if (scope === undefined) return [];
   const files = treeFiles(live);
   const { configuration } = readTree(files);

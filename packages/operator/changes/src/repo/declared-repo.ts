@@ -26,13 +26,12 @@ import {
   readDocument,
   type TreeFile,
 } from "@ringwall/policy";
-import { formatFindingCounts } from "../commands/shared/commit-result.ts";
-import { missingTargetError } from "../input/missing-target.ts";
-import type { Session } from "../session.ts";
-import { readOtherOwnersFiles } from "./applied-repos.ts";
+import { formatFindingCounts } from "../commit/accepted.ts";
+import type { ChangeContext } from "../context.ts";
+import { readOtherOwnersFiles } from "../owners/applied-repos.ts";
 import { asOperatorError } from "./failure.ts";
+import { missingTargetError } from "./missing-target.ts";
 import { overlayWarnings } from "./overlay-warnings.ts";
-import { Progress } from "./progress.ts";
 
 /** Location of a declared repo and of the target that serves the chosen environment. */
 export interface RepoLocation {
@@ -62,8 +61,8 @@ export interface DeclaredRepo extends RepoLocation {
 const UNKNOWN_NAMES: ReadonlySet<string> = new Set(["service-unknown", "address-group-unknown"]);
 
 /** Returns the environment given with `--env`. Throws OperatorError `usage` if there is none. */
-export function requireEnvironment(session: Session): string {
-  const { environment } = session.globals;
+export function requireEnvironment(context: ChangeContext): string {
+  const { environment } = context;
   if (environment !== undefined) return environment;
   throw new OperatorError("usage", "no environment was given", {
     hint: "add --env, for example --env prod",
@@ -98,18 +97,18 @@ export function folderOf(root: string, gateway: string): string {
  * live documents of other owners count too: `all` of them, or only if the repo `references` one.
  */
 export async function readDeclaredRepo(
-  session: Session,
+  context: ChangeContext,
   profile: Profile,
   options: { readonly repo: string; readonly gateway?: string },
   others?: "references" | "all",
 ): Promise<DeclaredRepo> {
-  const environment = requireEnvironment(session);
+  const environment = requireEnvironment(context);
   const place = await locateTarget(options.repo, environment, options.gateway);
   if (place === undefined) {
     const hint = "select the repo with --repo, or create one with `ringwall init` or `pull`";
     throw await missingTargetError(options.repo, environment, hint);
   }
-  const progress = new Progress(session);
+  const progress = context.progress();
   const { root, target, folder } = place;
   const { manifest, tree } = await asOperatorError(folder, () =>
     readRepo(root, target, (files) => progress.show("reading the repo", files), profile),
@@ -132,7 +131,7 @@ export async function readDeclaredRepo(
   const needsOthers = others === "all" || findings.some(({ rule }) => UNKNOWN_NAMES.has(rule));
   let otherFiles: readonly TreeFile[] = [];
   const operator =
-    others !== undefined && needsOthers ? await connectIfConfigured(session) : undefined;
+    others !== undefined && needsOthers ? await connectIfConfigured(context) : undefined;
   if (operator !== undefined) {
     otherFiles = await readOtherOwnersFiles(operator, target.gateway, rendered.layers);
     for (const { layer, path, text } of otherFiles) policy.put(layer, path, text);
@@ -160,8 +159,8 @@ export async function readDeclaredRepo(
 }
 
 /** Without a control plane, an unknown name is reported as the repo's own error. */
-function connectIfConfigured(session: Session): Promise<Operator | undefined> {
-  return session.operator().catch((error: unknown) => {
+function connectIfConfigured(context: ChangeContext): Promise<Operator | undefined> {
+  return context.operator().catch((error: unknown) => {
     if (error instanceof OperatorError && error.code === "usage") return undefined;
     throw error;
   });

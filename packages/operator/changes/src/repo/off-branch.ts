@@ -5,10 +5,10 @@
 import { commitsNewestFirst, idOf, type Operator, readConfigTree } from "@ringwall/client";
 import { layeredTree } from "@ringwall/declared";
 import type { CommitSummary } from "@ringwall/wire";
-import { type Checkout, isCommitted } from "../input/checkout.ts";
-import { readAppliedRepos } from "./applied-repos.ts";
+import { type Checkout, isCommitted } from "../git/checkout.ts";
+import { readAppliedRepos } from "../owners/applied-repos.ts";
+import { type Digests, fileAt, indexDigests, splitKey } from "../owners/file-keys.ts";
 import type { DeclaredRepo } from "./declared-repo.ts";
-import { type Digests, fileAt, indexDigests, splitKey } from "./file-keys.ts";
 import { type LastApply, sequenceOf } from "./last-apply.ts";
 
 /** This many of a repo's applies are searched for one from the branch. */

@@ -4,11 +4,10 @@ import { count, findCommit, idOf, type Operator, readConfigTree } from "@ringwal
 import { folderAbove, inScope, type LiveTrees } from "@ringwall/declared";
 import { documentText } from "@ringwall/policy";
 import type { CommitSummary } from "@ringwall/wire";
-import { SnapshotOperator } from "../connection/snapshot-file.ts";
-import type { Checkout } from "../input/checkout.ts";
-import { type ForeignDocument, foreignLines, ownerFlags } from "./authority.ts";
+import type { Checkout } from "../git/checkout.ts";
+import { type ForeignDocument, foreignLines, ownerFlags } from "../owners/authority.ts";
+import { changedPaths, effectiveContent, fileAt, splitKey } from "../owners/file-keys.ts";
 import type { DeclaredRepo } from "./declared-repo.ts";
-import { changedPaths, effectiveContent, fileAt, splitKey } from "./file-keys.ts";
 import { sequenceOf } from "./last-apply.ts";
 import type { LiveSnapshot } from "./live-snapshot.ts";
 import type { Ownership } from "./ownership.ts";
@@ -32,6 +31,7 @@ interface HandOverInput extends Ownership {
   readonly repo: DeclaredRepo;
   readonly reading: LiveSnapshot;
   readonly checkout: Checkout | undefined;
+  readonly isSnapshot: boolean;
 }
 
 /** Compares what a repo declares with what it owns. */
@@ -134,10 +134,10 @@ function partialRenameError(documents: readonly ForeignDocument[]): OperatorErro
 /** An automatic rollback cannot be refused, so another team's documents change hands only after it. */
 async function unconfirmedError(
   operator: Operator,
-  { repo, reading, own, others, authority }: HandOverInput,
+  { repo, reading, own, others, authority, isSnapshot }: HandOverInput,
 ): Promise<OperatorError | undefined> {
   const waiting = reading.config?.waiting?.commit;
-  if (waiting === undefined || operator instanceof SnapshotOperator) return undefined;
+  if (waiting === undefined || isSnapshot) return undefined;
   const name = own?.ledger.gateway ?? repo.target.gateway;
   const isAlike = (commit: CommitSummary | undefined) => (commit?.scope ?? "") === waiting.scope;
   const isOwnTeam =

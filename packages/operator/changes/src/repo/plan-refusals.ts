@@ -6,8 +6,8 @@ import {
   type ModeEffect,
   refuseEssentialServices,
 } from "@ringwall/client";
-import { revertError, type UndoOptions } from "../input/reverted-commits.ts";
-import type { Session } from "../session.ts";
+import type { ChangeContext } from "../context.ts";
+import { revertError, type UndoOptions } from "../git/reverted-commits.ts";
 import { findRefusals } from "./gates.ts";
 import type { PlanResult } from "./make-plan.ts";
 import { findRoleProblems, type RoleProblem } from "./needed-role.ts";
@@ -23,7 +23,7 @@ export interface PlanEffect {
 
 /** Returns everything that would stop `apply --repo`, if it had no flag that `plan` lacks. */
 export async function findPlanRefusals(
-  session: Session,
+  context: ChangeContext,
   planned: PlanResult,
   { modes, broken, hidden }: PlanEffect,
   options: UndoOptions,
@@ -32,13 +32,13 @@ export async function findPlanRefusals(
   const { unchecked: _, ...checked } = planned;
   const gates = findRefusals(checked, options);
   if (planned.reading.config === undefined) return gates;
-  const operator = await session.operator();
+  const operator = await context.operator();
   const refusals = [
     ...planned.handOvers.refusals,
     await revertError(planned.checkout, planned.undone, options),
     ...gates,
     hidden,
-    ...roleRefusals(await findRoleProblems(session, planned)),
+    ...roleRefusals(await findRoleProblems(context, planned)),
     await refusalOf(() => refuseEssentialServices(operator, planned.change)),
     await refusalOf(() => confirmClosed(modes, undefined)),
     await refusalOf(() => confirmFrozen(modes, 0)),

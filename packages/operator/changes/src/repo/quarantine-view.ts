@@ -22,7 +22,7 @@ import {
   readPath,
   releaseEdit,
 } from "@ringwall/policy";
-import { effectiveContent, LAYERS } from "./file-keys.ts";
+import { effectiveContent, LAYERS } from "../owners/file-keys.ts";
 
 /** An Inventory document that names one workload. */
 interface OwnUnit {

@@ -1,11 +1,16 @@
-import type { Session } from "../session.ts";
+import type { Out, TextSink } from "./out.ts";
 
 const REDRAW_MS = 100;
 const SHOWN_AFTER_MS = 400;
 
+interface Terminal {
+  readonly context: { readonly stderr: TextSink };
+  readonly out: Out;
+}
+
 /** A one-line progress counter on stderr. Silent without a terminal or with `--json`. */
 export class Progress {
-  readonly #session: Session;
+  readonly #session: Terminal;
   readonly #unit: string;
   readonly #enabled: boolean;
   readonly #started = performance.now();
@@ -13,7 +18,7 @@ export class Progress {
   #isShown = false;
 
   /** `unit` names what is counted. */
-  constructor(session: Session, unit = "files") {
+  constructor(session: Terminal, unit = "files") {
     this.#unit = unit;
     this.#session = session;
     this.#enabled = session.context.stderr.isTTY === true && !session.out.json;

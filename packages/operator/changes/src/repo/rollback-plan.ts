@@ -24,14 +24,13 @@ import {
 } from "@ringwall/declared";
 import { documentText } from "@ringwall/policy";
 import type { CommitSummary } from "@ringwall/wire";
-import { readSigner } from "../../connection/own-access.ts";
-import { readOwners } from "../../declared/applied-repos.ts";
-import { Authority, foreignError, ownerFlags } from "../../declared/authority.ts";
-import { contentsByDigest } from "../../declared/declared-repo.ts";
-import { changedPaths } from "../../declared/file-keys.ts";
-import { sequenceOf } from "../../declared/last-apply.ts";
-import { commitName, readCommit } from "../../declared/live-snapshot.ts";
-import type { Session } from "../../session.ts";
+import type { ChangeContext } from "../context.ts";
+import { readOwners } from "../owners/applied-repos.ts";
+import { Authority, foreignError, ownerFlags } from "../owners/authority.ts";
+import { changedPaths } from "../owners/file-keys.ts";
+import { contentsByDigest } from "./declared-repo.ts";
+import { sequenceOf } from "./last-apply.ts";
+import { commitName, readCommit } from "./live-snapshot.ts";
 
 /** What a rollback goes back to. */
 export interface RollbackTarget {
@@ -86,16 +85,16 @@ async function findPrevious(operator: Operator): Promise<CommitSummary> {
 
 /** Plans the return to a target. With `named`, only those owners' documents return. */
 export async function planRollback(
-  session: Session,
+  context: ChangeContext,
   target: RollbackTarget,
   named: readonly string[] | undefined,
 ): Promise<RollbackPlan> {
-  const operator = await session.operator();
+  const operator = await context.operator();
   const { to, undone } = target;
   const head = await readConfigTree(operator);
-  const now = await readCommit(session, head, new Map());
+  const now = await readCommit(context, head, new Map());
   const known = contentsByDigest(now.live.core, now.live.environment);
-  const then = to && (await readCommit(session, await readConfigTree(operator, idOf(to)), known));
+  const then = to && (await readCommit(context, await readConfigTree(operator, idOf(to)), known));
   const former = then?.config?.files ?? [];
   const written = undone && (await readConfigTree(operator, idOf(undone))).files;
   const undonePaths = written && changedPaths(former, written);
@@ -103,13 +102,13 @@ export async function planRollback(
     (path) => undonePaths?.has(path) ?? true,
   );
 
-  const owners = await readOwners(session, head.commit, true);
-  const formerOwners = await readOwners(session, to);
+  const owners = await readOwners(context, head.commit, true);
+  const formerOwners = await readOwners(context, to);
   const live = new Set(head.files.map(({ path }) => path));
   // Stored commits that name no repo leave a deleted document without a last owner.
   const ownerOf = (path: string): Owner | undefined =>
     owners.lastOwnerOf(path) ?? (live.has(path) ? undefined : formerOwners.ownerOf(path));
-  const authority = new Authority(owners, { signer: readSigner(session), named });
+  const authority = new Authority(owners, { signer: context.access().signer, named });
   checkNames(named, [...owners.all(), ...formerOwners.all()]);
   const paths = new Set(differing.filter((path) => !named || authority.names(ownerOf(path))));
   if (undone && written) {

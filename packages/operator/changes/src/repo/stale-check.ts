@@ -1,8 +1,8 @@
 import { type Change, commitsNewestFirst, idOf, type Operator } from "@ringwall/client";
 import type { CommitSummary } from "@ringwall/wire";
-import { Checkout } from "../input/checkout.ts";
-import { findRevertedCommits, type RevertedCommit } from "../input/reverted-commits.ts";
-import { readAppliedRepos } from "./applied-repos.ts";
+import { Checkout } from "../git/checkout.ts";
+import { findRevertedCommits, type RevertedCommit } from "../git/reverted-commits.ts";
+import { readAppliedRepos } from "../owners/applied-repos.ts";
 import type { DeclaredRepo } from "./declared-repo.ts";
 import { sequenceOf } from "./last-apply.ts";
 import type { LiveSnapshot } from "./live-snapshot.ts";

@@ -1,6 +1,6 @@
 import type { Content, LiveTrees, Plan } from "@ringwall/declared";
 import { readDocument } from "@ringwall/policy";
-import { effectiveContent, fileAt, splitKey } from "./file-keys.ts";
+import { effectiveContent, fileAt, splitKey } from "../owners/file-keys.ts";
 
 /**
  * Returns the deletions that change no policy: the document was hidden, stays in effect from the

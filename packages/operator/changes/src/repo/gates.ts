@@ -2,15 +2,23 @@
 import { abbreviateLines, OperatorError } from "@ringwall/basics";
 import { count, findHiddenChanges, findUncoveredFiles } from "@ringwall/client";
 import { layeredTree, type Plan } from "@ringwall/declared";
-import { splitKey } from "./file-keys.ts";
+import { splitKey } from "../owners/file-keys.ts";
 import { sequenceOf } from "./last-apply.ts";
 import type { PlanResult } from "./make-plan.ts";
-import type { GateOptions } from "./options.ts";
 import { planChange } from "./plan-change.ts";
 import { withoutQuarantines } from "./quarantine-view.ts";
 import { uncheckedText } from "./stale-check.ts";
 
 const MAX_LISTED = 10;
+
+/** Options that satisfy the safety checks in gates.ts. */
+export interface GateOptions {
+  readonly planSha256?: string;
+  readonly allowDestructive?: boolean;
+  readonly allowDrift?: string;
+  readonly undo?: readonly string[];
+  readonly override?: string;
+}
 
 type Gate = (planned: PlanResult, options: GateOptions) => OperatorError | undefined;
 

@@ -8,9 +8,9 @@ import {
   type Operator,
   readConfigTree,
 } from "@ringwall/client";
+import { fileText } from "@ringwall/policy/paths";
 import { type CommitSummary, toHex } from "@ringwall/wire";
-import type { Checkout } from "../input/checkout.ts";
-import { fileText } from "../output/file-text.ts";
+import type { Checkout } from "./checkout.ts";
 
 /** A commit that applying a stale Git checkout would revert. */
 export interface RevertedCommit {

@@ -9,7 +9,7 @@ import {
   readFleetModel,
   touchesInventory,
 } from "@ringwall/client";
-import type { Session } from "../session.ts";
+import type { ChangeContext } from "../context.ts";
 import { parseLiveTree } from "./live-documents.ts";
 import type { PlanResult } from "./make-plan.ts";
 
@@ -19,7 +19,7 @@ import type { PlanResult } from "./make-plan.ts";
  * are identical in the repo and the live tree are parsed only once.
  */
 export async function planBeforeAfter(
-  session: Session,
+  context: ChangeContext,
   { repo, reading, change }: PlanResult,
   flows = false,
 ): Promise<BeforeAfter | undefined> {
@@ -31,7 +31,7 @@ export async function planBeforeAfter(
   const isChecked =
     countTests(repo.documents) > 0 || hasInterfaceRules(repo.documents.configuration);
   if (!flows && !isChecked && !touchesInventory(change)) return undefined;
-  const operator = await session.operator();
+  const operator = await context.operator();
   const { workloads } = await listWorkloads(operator);
   const model = await readFleetModel(operator, workloads);
   const documents = parseLiveTree({ repo, reading });

@@ -8,7 +8,7 @@ import {
   fileAt,
   indexDigests,
   splitKey,
-} from "./file-keys.ts";
+} from "../owners/file-keys.ts";
 import type { PlanResult } from "./make-plan.ts";
 
 /** A live change that a person must merge. */

@@ -1,22 +1,23 @@
-import { OperatorError } from "@ringwall/basics";
+import { andMore, OperatorError } from "@ringwall/basics";
 import {
   type ConnectionEffect,
   closedByBoth,
+  closesAnything,
   computeBeforeAfter,
   computeConnectionEffect,
   count,
+  effectSections,
   listWorkloads,
   mergeBeforeAfter,
   type Operator,
 } from "@ringwall/client";
 import type { Content, LiveTrees } from "@ringwall/declared";
 import { type Configuration, type PolicyTree, workloadSpec } from "@ringwall/policy";
-import { closesAnything } from "../commands/shared/fail-on.ts";
-import { connectionLines } from "../output/connections.ts";
-import { PLAIN } from "../output/paint.ts";
 import { parseLiveTree } from "./live-documents.ts";
 import type { PlanResult } from "./make-plan.ts";
 import { meaningOf } from "./moved-documents.ts";
+
+const MAX_LISTED = 20;
 
 /** A change in Git to a base document that an overlay hides. Undefined stands for no document. */
 interface HiddenEdit {
@@ -62,7 +63,9 @@ export async function hiddenRevocationError(
   try {
     const kept = await findKeptOpen(operator, planned, edits);
     if (!closesAnything(kept)) return undefined;
-    const connections = connectionLines(kept, PLAIN).filter((line) => line.startsWith(" "));
+    const connections = effectSections(kept, MAX_LISTED).flatMap(({ lines, more }) =>
+      [...lines, ...andMore(more)].map((line) => `  ${line}`),
+    );
     return refusal("keeps open what the base now closes", connections);
   } catch (error) {
     if (!(error instanceof OperatorError) || error.code === "interrupted") throw error;

@@ -1,6 +1,6 @@
 import type { Change } from "@ringwall/client";
 import type { Plan } from "@ringwall/declared";
-import { splitKey } from "./file-keys.ts";
+import { splitKey } from "../owners/file-keys.ts";
 
 /** Converts a plan to a commit's puts and removals. `deletes` are `<layer>/<path>` names. */
 export function planChange({

@@ -6,9 +6,7 @@ import {
   readVersions,
   type TreeFile,
 } from "@ringwall/policy";
-import { readCommitRole, readOwnScope } from "../connection/own-access.ts";
-import { SnapshotOperator } from "../connection/snapshot-file.ts";
-import type { Session } from "../session.ts";
+import type { ChangeContext } from "../context.ts";
 import { parseLiveTree } from "./live-documents.ts";
 import type { PlanResult } from "./make-plan.ts";
 
@@ -19,19 +17,16 @@ export interface RoleProblem {
   readonly needs: "operator" | "wider-scope";
   /** Names the document and why it is restricted, such as "the admin-tier ruleset guard". */
   readonly reason: string;
-  /** Whether the session's credentials lack what is needed. Absent unless they can commit. */
+  /** Whether the command's credentials lack what is needed. Absent unless they can commit. */
   readonly isMissing?: boolean;
 }
 
 /**
- * Returns the documents of a plan that need the operator role, or a wider scope than the session's.
+ * Returns the documents of a plan that need the operator role, or a wider scope than the command's.
  * The version-keeper applies the same rules. It also knows the history, so it can refuse more: what
  * a pending rollback would restore, and another author's unused service or address group.
  */
-export async function findRoleProblems(
-  session: Session,
-  planned: PlanResult,
-): Promise<RoleProblem[]> {
+export function findRoleProblems(context: ChangeContext, planned: PlanResult): RoleProblem[] {
   const { config } = planned.reading;
   const { puts, removals } = planned.change;
   const paths = [...new Set([...puts, ...removals].map(({ path }) => path))].sort();
@@ -40,9 +35,7 @@ export async function findRoleProblems(
   const restricted = findOperatorOnly(paths, versions).map(
     (each): RoleProblem => ({ ...each, needs: "operator" }),
   );
-  const operator = await session.operator();
-  if (operator instanceof SnapshotOperator) return restricted;
-  const scope = readOwnScope(session);
+  const { scope, commitRole: role } = context.access();
   if (scope !== undefined) {
     const taken = new Set(restricted.map(({ path }) => path));
     const others = paths.filter((path) => !taken.has(path));
@@ -51,8 +44,6 @@ export async function findRoleProblems(
     );
     return [...restricted, ...outside].map((each) => ({ ...each, isMissing: true }));
   }
-  if (restricted.length === 0) return [];
-  const role = readCommitRole(session);
   return restricted.map((each) => ({ ...each, ...(role && { isMissing: role === "author" }) }));
 }
 

@@ -1,6 +1,6 @@
 import { type Content, type Layer, layeredRender, withDigest } from "@ringwall/declared";
+import type { Digests } from "../owners/file-keys.ts";
 import type { DeclaredRepo } from "./declared-repo.ts";
-import type { Digests } from "./file-keys.ts";
 
 /**
  * Gives each declared file the line ends of a stored version from which it differs in nothing else,

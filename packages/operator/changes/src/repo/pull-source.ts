@@ -13,10 +13,10 @@ import {
   type Tree,
   withDigest,
 } from "@ringwall/declared";
-import { Checkout } from "../input/checkout.ts";
-import type { Session } from "../session.ts";
-import { readLiveRepos } from "./applied-repos.ts";
-import { fileAt, filterTrees, splitKey } from "./file-keys.ts";
+import type { ChangeContext } from "../context.ts";
+import { Checkout } from "../git/checkout.ts";
+import { readLiveRepos } from "../owners/applied-repos.ts";
+import { fileAt, filterTrees, splitKey } from "../owners/file-keys.ts";
 import { readLastApply } from "./last-apply.ts";
 import type { LiveSnapshot } from "./live-snapshot.ts";
 import { findOutOfReach } from "./out-of-reach.ts";
@@ -34,15 +34,15 @@ export interface PullSource {
 
 /** Leaves out quarantines and other owners' or teams' documents. `present` is the repo's tree, which may be invalid. */
 export async function readPullSource(
-  session: Session,
+  context: ChangeContext,
   reading: LiveSnapshot & { readonly config: ConfigTree },
   { root, target, present }: { root: string; target: Target; present: Tree },
 ): Promise<PullSource> {
-  const operator = await session.operator();
+  const operator = await context.operator();
   const { config, live } = reading;
   const declared = layersOf(present);
   const checkout = present.size === 0 ? undefined : await Checkout.ofRepo(root, target);
-  const ownership = await readOwnership(session, config, { root, target, declared, checkout });
+  const ownership = await readOwnership(context, config, { root, target, declared, checkout });
   const last = await readLastApply(operator, ownership.own, reading, declared);
   const takenBack = (pulled: LiveTrees) => {
     if (last === undefined) return [];
@@ -60,7 +60,7 @@ export async function readPullSource(
   const unknown = [...layeredTree(live).keys()].filter(
     (key) => !listed.has(key) && fileAt(declared, key) === undefined,
   );
-  const outside = new Set(findOutOfReach(session, live, unknown));
+  const outside = new Set(findOutOfReach(context, live, unknown));
   const own = filterTrees(
     live,
     (key) => !isForeign(ownership.authority, declared, splitKey(key).path) && !outside.has(key),

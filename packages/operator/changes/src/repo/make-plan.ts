@@ -10,24 +10,23 @@ import {
   type Scoped,
   typeOf,
 } from "@ringwall/declared";
-import { SnapshotOperator } from "../connection/snapshot-file.ts";
-import { Checkout } from "../input/checkout.ts";
-import type { Session } from "../session.ts";
-import type { Authority } from "./authority.ts";
+import type { ChangeContext } from "../context.ts";
+import { Checkout } from "../git/checkout.ts";
+import type { Authority } from "../owners/authority.ts";
+import { type Digests, indexDigests, splitKey } from "../owners/file-keys.ts";
 import {
   checkNewFiles,
   contentsByDigest,
   type DeclaredRepo,
   readDeclaredRepo,
 } from "./declared-repo.ts";
-import { type Digests, indexDigests, splitKey } from "./file-keys.ts";
 import { findHandOvers, type HandOvers, NO_HAND_OVERS } from "./hand-overs.ts";
 import { type Baseline, type LastApply, readLastApply } from "./last-apply.ts";
 import { withStoredLineEnds } from "./line-ends.ts";
+import type { ChosenProfile } from "./live-snapshot.ts";
 import { digestsOf, type LiveSnapshot, readLive } from "./live-snapshot.ts";
 import { findMovedDocuments } from "./moved-documents.ts";
 import { withoutOffBranchWork } from "./off-branch.ts";
-import type { ChosenProfile } from "./options.ts";
 import { findOutOfReach } from "./out-of-reach.ts";
 import { type OwnershipOptions, readOwnership } from "./ownership.ts";
 import { planChange } from "./plan-change.ts";
@@ -73,7 +72,7 @@ export interface PlanOptions extends OwnershipOptions {
 
 /** Reads the live configuration and compares it with a declared repo. */
 export async function makePlan(
-  session: Session,
+  context: ChangeContext,
   chosen: ChosenProfile,
   repo: DeclaredRepo,
   options: PlanOptions,
@@ -84,29 +83,29 @@ export async function makePlan(
   }
   const { layers } = repo.rendered;
   const known = contentsByDigest(layers.core, layers.environment);
-  const reading = await readLive(session, chosen, repo.target.environment, known);
+  const reading = await readLive(context, chosen, repo.target.environment, known);
   const { config } = reading;
   const matched = config ? withStoredLineEnds(repo, indexDigests(config.files)) : repo;
   checkNewFiles(matched, reading.live);
-  const base = options.base === undefined ? undefined : await readBase(session, repo, options.base);
+  const base = options.base === undefined ? undefined : await readBase(context, repo, options.base);
   return config === undefined
     ? planDataDirectory(repo, reading, base)
-    : planControlPlane(session, matched, { ...reading, config }, base, options);
+    : planControlPlane(context, matched, { ...reading, config }, base, options);
 }
 
 async function planControlPlane(
-  session: Session,
+  context: ChangeContext,
   local: DeclaredRepo,
   reading: LiveSnapshot & { readonly config: ConfigTree },
   base: Baseline | undefined,
   options: PlanOptions,
 ): Promise<PlanResult> {
   const { config, live } = reading;
-  const operator = await session.operator();
-  const isSnapshot = operator instanceof SnapshotOperator;
+  const operator = await context.operator();
+  const { isSnapshot } = context;
   const declared = local.rendered.layers;
   const checkout = await Checkout.ofRepo(local.root, local.target);
-  const ownership = await readOwnership(session, config, { ...local, declared, checkout }, options);
+  const ownership = await readOwnership(context, config, { ...local, declared, checkout }, options);
   const { own, authority } = ownership;
   const applied = await readLastApply(operator, own, reading, declared);
   const digests = indexDigests(config.files);
@@ -124,10 +123,16 @@ async function planControlPlane(
     base,
     checkout,
     prune: options.prune === true,
-    findOutOfReach: (keys) => (isSnapshot ? [] : findOutOfReach(session, live, keys)),
+    findOutOfReach: (keys) => findOutOfReach(context, live, keys),
   });
   const change = keepQuarantineLabels(live, planChange(compared.plan));
-  const handOvers = await findHandOvers(operator, { ...ownership, repo, reading, checkout });
+  const handOvers = await findHandOvers(operator, {
+    ...ownership,
+    repo,
+    reading,
+    checkout,
+    isSnapshot,
+  });
   const released = new Set(handOvers.released);
   const isKept = (key: string) => !released.has(key) && !authority.otherOwnerOf(splitKey(key).path);
   return {
@@ -182,12 +187,12 @@ function planDataDirectory(
 }
 
 async function readBase(
-  session: Session,
+  context: ChangeContext,
   { profile, target }: DeclaredRepo,
   root: string,
 ): Promise<Baseline> {
   const options = { repo: root, gateway: target.gateway };
-  const { layers } = (await readDeclaredRepo(session, profile, options, "references")).rendered;
+  const { layers } = (await readDeclaredRepo(context, profile, options, "references")).rendered;
   const contents = contentsByDigest(layers.core, layers.environment);
   return {
     files: digestsOf(layers, keepsLayers(profile)),

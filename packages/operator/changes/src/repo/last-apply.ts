@@ -3,9 +3,9 @@ import { commitsNewestFirst, getBlob, idOf, type Operator, readConfigTree } from
 import { Content, type LiveTrees } from "@ringwall/declared";
 import { readPath } from "@ringwall/policy";
 import { type CommitSummary, fromHex } from "@ringwall/wire";
-import { type AppliedRepo, readAppliedRepos } from "./applied-repos.ts";
+import { type AppliedRepo, readAppliedRepos } from "../owners/applied-repos.ts";
+import { type Digests, fileAt, indexDigests, splitKey } from "../owners/file-keys.ts";
 import { contentsByDigest } from "./declared-repo.ts";
-import { type Digests, fileAt, indexDigests, splitKey } from "./file-keys.ts";
 import type { LiveSnapshot } from "./live-snapshot.ts";
 import { asDeclared } from "./quarantine-view.ts";
 

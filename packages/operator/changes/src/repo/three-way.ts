@@ -13,10 +13,16 @@ import {
   type Scoped,
   withDigest,
 } from "@ringwall/declared";
-import type { Checkout } from "../input/checkout.ts";
+import type { Checkout } from "../git/checkout.ts";
+import {
+  type Digests,
+  effectiveContent,
+  fileAt,
+  filterTrees,
+  splitKey,
+} from "../owners/file-keys.ts";
 import type { DeclaredRepo } from "./declared-repo.ts";
 import { asOperatorError } from "./failure.ts";
-import { type Digests, effectiveContent, fileAt, filterTrees, splitKey } from "./file-keys.ts";
 import type { Baseline, LastApply } from "./last-apply.ts";
 import { isForeign, type Ownership } from "./ownership.ts";
 import { isSameUnit, setQuarantinesAside } from "./quarantine-view.ts";

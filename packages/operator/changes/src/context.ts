@@ -23,8 +23,7 @@ export interface ChangeContext {
   readonly operator: () => Promise<Operator>;
   /** True if `operator` answers from an exported file. */
   readonly isSnapshot: boolean;
-  /** The value of `--env`. */
-  readonly environment: string | undefined;
+  readonly globals: { readonly environment?: string | undefined };
   /** Reads the credentials. Throws OperatorError if there are none. */
   readonly access: () => Access;
   readonly warn: (text: string) => void;

@@ -81,7 +81,6 @@ export async function withSession(
       bus: () => bus,
       commitSentAtMs,
       isSnapshot: false,
-      environment: globals.environment,
       access: () => readAccess({ context, globals }),
       warn: (text) => out.warn(text),
       progress: () => new Progress({ context, out }),

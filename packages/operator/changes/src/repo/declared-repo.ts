@@ -62,7 +62,7 @@ const UNKNOWN_NAMES: ReadonlySet<string> = new Set(["service-unknown", "address-
 
 /** Returns the environment given with `--env`. Throws OperatorError `usage` if there is none. */
 export function requireEnvironment(context: ChangeContext): string {
-  const { environment } = context;
+  const { environment } = context.globals;
   if (environment !== undefined) return environment;
   throw new OperatorError("usage", "no environment was given", {
     hint: "add --env, for example --env prod",

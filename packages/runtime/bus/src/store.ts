@@ -6,4 +6,5 @@ export { leaderInfo } from "./driver/leader.ts";
 export { Readers } from "./driver/readers.ts";
 export { isDenied, isStreamNotFound } from "./errors.ts";
 export { ensureTopology } from "./store/apply-topology.ts";
+export { chooseReplicas } from "./store/replicas.ts";
 export { creationTime, restoreStream } from "./store/restore-stream.ts";

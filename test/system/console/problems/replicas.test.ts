@@ -15,7 +15,8 @@ describe.skipIf(NO_BROWSER !== "")("the problems of a cluster without replicas",
   beforeAll(async () => {
     cluster = started.adopt(await NatsCluster.start(), (each) => each.stop());
     const [nats] = cluster.nodes as [NatsServer];
-    places = started.use(await Places.start({ nats, url: cluster.url }));
+    const settings = { "control-plane": { args: ["--replicas", "1"] } };
+    places = started.use(await Places.start({ nats, url: cluster.url, settings }));
   });
 
   afterAll(() => started.disposeAsync());
@@ -45,7 +46,7 @@ describe.skipIf(NO_BROWSER !== "")("the problems of a cluster without replicas",
 
   it("streams that have one replica", async () => {
     await places.expectProblem("few-replicas", "one more failure would stop changes");
-    await places.plane.must(["topology", "apply", "--replicas", "3"]);
+    await places.plane.must(["topology", "apply"]);
     await allCurrent(places.plane.bus);
     await places.expectHealthy();
   });

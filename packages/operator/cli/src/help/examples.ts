@@ -90,7 +90,7 @@ export const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
   "leases lift": ["--reason 'rack 4 was retired'"],
   "alerts test": ["on-call"],
   "topology diff": [""],
-  "topology apply": ["--replicas 3"],
+  "topology apply": ["", "--replicas 5"],
   backup: ["ringwall.backup"],
   restore: ["ringwall.backup --check", "ringwall.backup"],
   migrate: ["--store /var/lib/nats --keys keys --dry-run"],

@@ -15,13 +15,15 @@ import {
   word,
 } from "./own-options.ts";
 
-type Common = Omit<OwnValues<typeof COMMON>, "env" | "httpPort" | "natsMonitorUrl">;
+type Common = Omit<OwnValues<typeof COMMON>, "env" | "httpPort" | "natsMonitorUrl" | "replicas">;
 
 /** A service's parsed options: the common ones, and its own. */
 export interface ServiceOptions<Own extends object = object> extends Common {
   readonly environment: string;
   /** Port of /livez, /readyz and /metrics; undefined disables them. */
   readonly httpPort: number | undefined;
+  /** The least replica count of new streams; undefined leaves it to `chooseReplicas`. */
+  readonly replicas: number | undefined;
   readonly failFast: boolean;
   /** The NATS server's monitoring URL; undefined disables the checks that need it. */
   readonly monitorUrl: string | undefined;
@@ -32,6 +34,11 @@ export interface ServiceOptions<Own extends object = object> extends Common {
 }
 
 const PORT = count(0, { most: 65_535 }, "port of /livez, /readyz and /metrics");
+const REPLICAS = count(
+  1,
+  { least: 1, most: 5 },
+  "replicas of new streams (default: 3 in a cluster)",
+);
 
 const COMMON = ownOptions("RINGWALL_", {
   natsUrl: text("", `NATS servers (default: those in --keys, else ${DEFAULT_NATS_URL})`),
@@ -52,7 +59,11 @@ const COMMON = ownOptions("RINGWALL_", {
     allowed: "1 to 32 of [a-z0-9_-]",
     read: (given: string) => (/^[a-z0-9_-]{0,32}$/.test(given) ? given : undefined),
   },
-  replicas: count(1, { least: 1, most: 5 }, "replica count of new streams"),
+  replicas: {
+    ...REPLICAS,
+    default: "",
+    read: (given: string) => (given === "" ? "auto" : REPLICAS.read(given)),
+  },
   keys: text("", "key folder, from `ringwall keys init`"),
   natsCreds: text("", "NATS credentials file; overrides the one in --keys"),
   natsCa: text("", "CA certificate file; overrides the one in --keys"),
@@ -72,12 +83,17 @@ export function serviceOptions<Own extends object = object>(
   own = {} as OwnOptions<Own>, // By default, a service has no options of its own.
 ): ServiceOptions<Own> {
   const flags = parse(argv, own);
-  const { env, httpPort, natsMonitorUrl, ...common } = parseOptions(COMMON, flags, environment);
+  const { env, httpPort, natsMonitorUrl, replicas, ...common } = parseOptions(
+    COMMON,
+    flags,
+    environment,
+  );
   return {
     ...common,
     environment: env,
     instance: common.instance || randomBytes(4).toString("hex"),
     httpPort: httpPort === "none" ? undefined : httpPort,
+    replicas: replicas === "auto" ? undefined : replicas,
     failFast: flags["fail-fast"] === true || environment.RINGWALL_FAIL_FAST === "true",
     monitorUrl: natsMonitorUrl || undefined,
     own: parseOptions(own, flags, environment),

@@ -17,8 +17,9 @@ import { NatsDriver } from "../driver/nats-driver.ts";
 import { BusError, MissingStreamsError, UnfinishedRestoreError } from "../errors.ts";
 import { BallastKeeper } from "../reserve/ballast-keeper.ts";
 import { ServerWatch } from "../servers/server-watch.ts";
-import { ensureTopology, type TopologyChange } from "../store/apply-topology.ts";
+import { ensureTopology } from "../store/apply-topology.ts";
 import { StoreMonitor } from "../store/store-monitor.ts";
+import type { SettingChange } from "../store/stream-differences.ts";
 import { SyncCheck } from "../store/sync-warning.ts";
 import { ClockCheck } from "./clock-check.ts";
 import { Discovery } from "./discovery.ts";
@@ -291,14 +292,13 @@ class Service<Own extends object> implements RunningService {
     }
   }
 
-  async #updateWarnings(differences: readonly TopologyChange[]): Promise<void> {
+  async #updateWarnings(differences: readonly SettingChange[]): Promise<void> {
     const { monitorUrl } = this.#definition.options;
     if (monitorUrl !== undefined) this.#sync ??= new SyncCheck(monitorUrl);
     await this.#sync?.run(systemClock.monotonicMs());
-    this.#warnings = differences.flatMap((change) =>
-      change.kind === "update"
-        ? [`topology: ${change.stream} has ${change.setting} ${change.is}, not ${change.wanted}`]
-        : [],
+    this.#warnings = differences.map(
+      ({ stream, setting, is, wanted }) =>
+        `topology: ${stream} has ${setting} ${is}, not ${wanted}`,
     );
     for (const warning of [...this.#warnings, ...(this.#sync?.warnings ?? [])]) {
       this.telemetry.log.warn({}, warning);

@@ -1,9 +1,9 @@
-import { isDeepStrictEqual } from "node:util";
-import { JetStreamApiError, type StreamInfo } from "@nats-io/jetstream";
-import { messageOf } from "@ringwall/basics";
+import { JetStreamApiError, StorageType, type StreamInfo } from "@nats-io/jetstream";
+import { abbreviateLines, messageOf, OperatorError } from "@ringwall/basics";
 import {
   PARTITIONS,
   RESTORE_METADATA,
+  STREAMS,
   type StreamSettings,
   streamSettings,
 } from "@ringwall/streams";
@@ -14,102 +14,183 @@ import {
   MissingStreamsError,
   UnfinishedRestoreError,
 } from "../errors.ts";
+import { deleteContentCopy, hasContentCopy, restoreContent, saveContent } from "./content-copy.ts";
+import { chooseReplicas, mostReplicas } from "./replicas.ts";
+import { diffStream, type KeptLimit, type SettingChange } from "./stream-differences.ts";
 
 /** One difference between the desired and the actual stream configuration. */
 export type TopologyChange =
   | { readonly kind: "create"; readonly stream: string }
-  | {
-      readonly kind: "update";
-      readonly stream: string;
-      readonly setting: string;
-      readonly is: unknown;
-      readonly wanted: unknown;
-      /** False if the server cannot make this change to an existing stream. */
-      readonly possible: boolean;
-      /** Set if the change replaces the stream with an empty one. Only CONTENT allows that. */
-      readonly recreates?: true;
-    };
+  /** An interrupted run has left the stream's records in a temporary copy. */
+  | { readonly kind: "refill"; readonly stream: string }
+  | SettingChange
+  | KeptLimit;
 
 /** Options of topology operations. */
 export interface TopologyOptions {
-  /** Replicas of every stream; default 1. */
-  readonly replicas?: number;
+  /** Replicas of every stream. Default: see `chooseReplicas`. */
+  readonly replicas?: number | undefined;
 }
 
-// The server refuses to change these on an existing stream.
-const IMMUTABLE_SETTINGS: ReadonlySet<string> = new Set(["storage", "retention", "persist_mode"]);
-// Settings that the server can change in only one direction, each with its irreversible value.
-const IRREVERSIBLE_SETTINGS: ReadonlyMap<string, unknown> = new Map([
-  ["deny_delete", true],
-  ["deny_purge", true],
-  ["allow_msg_ttl", true],
-]);
-const RECREATE_ATTEMPTS = 3;
-// The server omits settings that have their type's zero value.
-const ZERO: Readonly<Record<string, unknown>> = { boolean: false, number: 0 };
+/** One stream's desired settings, its state unless it is missing, and how they differ. */
+interface StreamPlan {
+  readonly settings: StreamSettings;
+  readonly info: StreamInfo | undefined;
+  readonly changes: readonly TopologyChange[];
+}
+
+const UNCHANGED = "nothing was changed";
+const MAX_LINES = 12;
 
 /**
- * Creates missing streams and buckets. Returns how the existing ones differ from the desired
- * configuration, without changing them. Throws BusError `partitions-mismatch` if a stream was
- * created for a different partition count, and `topology` if the server refuses or if a stream is
- * missing and `mayCreate` is false.
+ * Creates missing streams and buckets, with at least as many replicas as an existing one has. Returns
+ * how the existing ones differ from the desired configuration, without changing them. Throws BusError
+ * `partitions-mismatch` if a stream was created for a different partition count, and `topology` if the
+ * server refuses or if a stream is missing and `mayCreate` is false.
  */
 export async function ensureTopology(
   bus: Bus,
-  { mayCreate = true, ...options }: TopologyOptions & { readonly mayCreate?: boolean } = {},
-): Promise<TopologyChange[]> {
-  const changes = await compare(bus, options, mayCreate ? "create" : "look");
-  const missing = changes.flatMap((change) => (change.kind === "create" ? [change.stream] : []));
-  if (missing.length > 0 && !mayCreate) throw new MissingStreamsError(missing);
-  // The replica count is the operator's choice, and CONTENT's persist mode depends on it.
-  const chosen = ["num_replicas", "persist_mode"];
-  return changes.filter((change) => change.kind === "update" && !chosen.includes(change.setting));
+  { mayCreate = true, replicas }: TopologyOptions & { readonly mayCreate?: boolean } = {},
+): Promise<SettingChange[]> {
+  const infos = await fetchStreams(bus);
+  const wanted = replicas ?? chooseReplicas(bus.nc, undefined, infos);
+  const plans = planStreams(bus, infos, Math.max(wanted, mostReplicas(infos)));
+  const missing = plans.flatMap(({ settings, info }) => (info === undefined ? settings : []));
+  if (missing.length > 0 && !mayCreate)
+    throw new MissingStreamsError(missing.map(({ name }) => name));
+  for (const settings of missing) await create(bus, settings);
+  // The servers' report covers the replica count, on which CONTENT's persist mode depends.
+  const reported = ["num_replicas", "persist_mode"];
+  return updatesOf(plans).filter(({ setting }) => !reported.includes(setting));
 }
 
 /** Returns the changes that `applyTopology` would make. Throws BusError `partitions-mismatch`. */
-export function diffTopology(bus: Bus, options: TopologyOptions = {}): Promise<TopologyChange[]> {
-  return compare(bus, options, "look");
-}
-
-/**
- * Creates missing streams and updates those that differ. Returns all differences; those that the
- * server cannot change are skipped and marked `possible: false`.
- */
-export function applyTopology(bus: Bus, options: TopologyOptions = {}): Promise<TopologyChange[]> {
-  return compare(bus, options, "change");
-}
-
-/**
- * Returns the differences. "create" also creates missing streams; "change" also updates existing
- * ones.
- */
-async function compare(
+export async function diffTopology(
   bus: Bus,
-  { replicas = 1 }: TopologyOptions,
-  does: "look" | "create" | "change",
+  options: TopologyOptions = {},
 ): Promise<TopologyChange[]> {
-  const wanted = [...streamSettings(bus.names, replicas).values()];
-  const infos = await Promise.all(wanted.map(({ name }) => fetchStreamInfo(bus, name)));
-  const changes: TopologyChange[] = [];
-  for (const [index, settings] of wanted.entries()) {
-    const info = infos[index];
-    if (info !== undefined) {
-      const differences = diffSettings(settings, info);
-      if (needsRecreation(settings, info)) {
-        changes.push(
-          ...differences.map((each) => ({ ...each, possible: true, recreates: true as const })),
-        );
-        if (does === "change") await recreate(bus, settings);
-      } else {
-        changes.push(...differences);
-        if (does === "change") await update(bus, settings, info, differences);
-      }
-      continue;
-    }
-    changes.push({ kind: "create", stream: settings.name });
-    if (does !== "look") await create(bus, settings);
+  return (await planTopology(bus, options)).changes;
+}
+
+/**
+ * Creates missing streams and updates those that differ, and returns the differences. Deletes no
+ * record. Throws OperatorError before the first change if one is impossible, or if one would lower a
+ * replica count without `lowerReplicas`.
+ */
+export async function applyTopology(
+  bus: Bus,
+  options: TopologyOptions & { readonly lowerReplicas?: boolean | undefined } = {},
+): Promise<TopologyChange[]> {
+  const { replicas, plans, changes, hasCopy } = await planTopology(bus, options);
+  checkPossible(updatesOf(plans));
+  if (!options.lowerReplicas) checkNotLowered(plans, replicas);
+  if (replicas > 1 && plans.some(({ info }) => (info?.config.num_replicas ?? 0) < replicas))
+    await checkPlacement(bus, replicas);
+  const recreated = plans.find((plan) => updatesOf([plan]).some(({ recreates }) => recreates));
+  if (recreated !== undefined) await checkContentSaved(bus, replicas, hasCopy);
+
+  for (const plan of plans) {
+    if (plan.info === undefined) await create(bus, plan.settings);
+    else if (plan !== recreated) await update(bus, plan.settings, plan.info, updatesOf([plan]));
   }
+  // CONTENT goes last: a version-keeper that creates it first then gives it the others' replicas.
+  if (recreated !== undefined) {
+    await saveContent(bus, replicas);
+    await bus.jsm.streams.delete(recreated.settings.name);
+    await create(bus, withKeptLimits(recreated));
+  }
+  if (recreated !== undefined || hasCopy) await restoreContent(bus);
   return changes;
+}
+
+async function planTopology(bus: Bus, options: TopologyOptions) {
+  const [infos, hasCopy] = await Promise.all([fetchStreams(bus), hasContentCopy(bus)]);
+  const replicas = chooseReplicas(bus.nc, options.replicas, infos);
+  const plans = planStreams(bus, infos, replicas);
+  const changes = plans.flatMap((plan) => plan.changes);
+  if (hasCopy) changes.push({ kind: "refill", stream: bus.names.stream("CONTENT") });
+  return { replicas, plans, changes, hasCopy };
+}
+
+function planStreams(
+  { names }: Bus,
+  infos: readonly (StreamInfo | undefined)[],
+  replicas: number,
+): StreamPlan[] {
+  return [...streamSettings(names, replicas)].map(([name, settings]) => {
+    const info = infos.find((each) => each?.config.name === settings.name);
+    const changes: readonly TopologyChange[] =
+      info === undefined
+        ? [{ kind: "create", stream: settings.name }]
+        : diffStream(settings, info, name === "CONTENT");
+    return { settings, info, changes };
+  });
+}
+
+function updatesOf(plans: readonly StreamPlan[]): SettingChange[] {
+  return plans.flatMap(({ changes }) => changes.filter((change) => change.kind === "update"));
+}
+
+function withKeptLimits({ settings, changes }: StreamPlan): StreamSettings {
+  const kept = changes.flatMap((each) => (each.kind === "keep" ? [[each.setting, each.is]] : []));
+  return { ...settings, ...Object.fromEntries(kept) };
+}
+
+function checkPossible(updates: readonly SettingChange[]): void {
+  const changes = updates.filter(({ possible }) => !possible);
+  if (changes.length === 0) return;
+  const lines = changes.map(
+    ({ stream, setting, is, wanted }) =>
+      `${stream} ${setting}: ${JSON.stringify(is)} → ${JSON.stringify(wanted)}`,
+  );
+  throw new OperatorError("refused", `NATS can't change these settings, so ${UNCHANGED}:`, {
+    lines: abbreviateLines(lines, MAX_LINES),
+    data: { changes },
+    hint: "run `ringwall backup FILE --flows`, and restore that file into a new store",
+  });
+}
+
+function checkNotLowered(plans: readonly StreamPlan[], replicas: number): void {
+  const most = mostReplicas(plans.map(({ info }) => info));
+  if (most <= replicas) return;
+  throw new OperatorError(
+    "refused",
+    `this would lower the replicas from ${most} to ${replicas}; ${UNCHANGED}`,
+    { hint: `leave out --replicas to keep ${most}, or add --lower-replicas` },
+  );
+}
+
+/** Only the servers know whether enough of them are available, so this creates an empty stream. */
+async function checkPlacement({ jsm, names }: Bus, replicas: number): Promise<void> {
+  const name = names.stream(`PROBE_${replicas}`);
+  try {
+    await jsm.streams.add({ name, storage: StorageType.Memory, num_replicas: replicas });
+  } catch (error) {
+    if (!(error instanceof JetStreamApiError)) throw error;
+    throw new OperatorError("refused", `NATS can't place ${replicas} replicas; ${UNCHANGED}`, {
+      lines: [error.message],
+      hint: "each replica needs a working server of its own; see `ringwall doctor`",
+    });
+  }
+  await jsm.streams.delete(name);
+}
+
+/** Makes the copy before any other change, because the store may have no room for it. */
+async function checkContentSaved(bus: Bus, replicas: number, hadCopy: boolean): Promise<void> {
+  try {
+    await saveContent(bus, replicas);
+  } catch (error) {
+    // An earlier run's copy may hold the only instance of an object.
+    if (!hadCopy) await deleteContentCopy(bus);
+    throw new OperatorError("refused", `can't make a copy of CONTENT; ${UNCHANGED}`, {
+      lines: [messageOf(error)],
+      hint: "each server needs room for CONTENT twice; see `ringwall doctor`",
+    });
+  }
+}
+
+function fetchStreams(bus: Bus): Promise<(StreamInfo | undefined)[]> {
+  return Promise.all(STREAMS.map((name) => fetchStreamInfo(bus, bus.names.stream(name))));
 }
 
 async function fetchStreamInfo(bus: Bus, name: string): Promise<StreamInfo | undefined> {
@@ -142,65 +223,20 @@ async function create(bus: Bus, settings: StreamSettings): Promise<void> {
   }
 }
 
-/**
- * The server cannot replicate a stream that writes asynchronously, or change that mode. Only CONTENT
- * does, and the services store its current objects again.
- */
-function needsRecreation(settings: StreamSettings, { config }: StreamInfo): boolean {
-  return config.persist_mode === "async" && settings.num_replicas > 1;
-}
-
-async function recreate(bus: Bus, settings: StreamSettings): Promise<void> {
-  // A running service may create the missing stream first, with its own replica count.
-  for (let attempt = 0; attempt < RECREATE_ATTEMPTS; attempt += 1) {
-    await bus.jsm.streams.delete(settings.name);
-    await create(bus, settings);
-    const info = await fetchStreamInfo(bus, settings.name);
-    if (info !== undefined && !needsRecreation(settings, info)) return;
-  }
-  throw new BusError(
-    "topology",
-    `a service keeps creating ${settings.name} with one replica; stop the services, and try again`,
-  );
-}
-
 async function update(
   bus: Bus,
   settings: StreamSettings,
   { config }: StreamInfo,
-  differences: readonly TopologyChange[],
+  changes: readonly SettingChange[],
 ): Promise<void> {
-  const possible = differences.flatMap((each) =>
-    each.kind === "update" && each.possible ? [[each.setting, each.wanted] as const] : [],
-  );
-  if (possible.length > 0) {
-    const metadata = { ...config.metadata, ...settings.metadata };
-    await bus.jsm.streams
-      .update(settings.name, { ...config, ...Object.fromEntries(possible), metadata })
-      .catch((error: unknown) => {
-        throw topologyError("change", settings.name, error);
-      });
-  }
-}
-
-function diffSettings(settings: StreamSettings, info: StreamInfo): TopologyChange[] {
-  const actual: Readonly<Record<string, unknown>> = info.config;
-  const changes: TopologyChange[] = [];
-  const compare = (setting: string, is: unknown, wanted: unknown) => {
-    if (!isDeepStrictEqual(is, wanted)) {
-      const possible =
-        !IMMUTABLE_SETTINGS.has(setting) &&
-        !(IRREVERSIBLE_SETTINGS.has(setting) && IRREVERSIBLE_SETTINGS.get(setting) === is);
-      changes.push({ kind: "update", stream: settings.name, setting, is, wanted, possible });
-    }
-  };
-  for (const [setting, wanted] of Object.entries(settings)) {
-    if (setting !== "metadata") compare(setting, actual[setting] ?? ZERO[typeof wanted], wanted);
-  }
-  if (settings.persist_mode === undefined && actual.persist_mode === "async") {
-    compare("persist_mode", "async", "default");
-  }
-  return changes;
+  if (changes.length === 0) return;
+  const values = Object.fromEntries(changes.map(({ setting, wanted }) => [setting, wanted]));
+  const metadata = { ...config.metadata, ...settings.metadata };
+  await bus.jsm.streams
+    .update(settings.name, { ...config, ...values, metadata })
+    .catch((error: unknown) => {
+      throw topologyError("change", settings.name, error);
+    });
 }
 
 function topologyError(what: string, name: string, error: unknown): BusError {

@@ -3,6 +3,7 @@ import { eventually, type NatsServer, startNats } from "@ringwall/test-server";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { applyTopology, type Bus, connectBus, diffTopology, ensureTopology } from "../index.ts";
 import { bytes, scriptActor } from "../testing/script-actor.ts";
+import { saveContent } from "./content-copy.ts";
 
 let nats: NatsServer;
 let bus: Bus;
@@ -19,6 +20,15 @@ afterAll(async () => {
 async function deleteTopology({ jsm, names }: Bus): Promise<void> {
   for (const stream of STREAMS) await jsm.streams.delete(names.stream(stream));
   await nats.deletionsFinished();
+}
+
+/** Connects with a prefix of its own, and creates its streams. */
+async function startPrefix(stack: AsyncDisposableStack, prefix: string): Promise<Bus> {
+  const other = await connectBus({ ...nats.access, name: "t", prefix });
+  stack.defer(() => other.close());
+  await ensureTopology(other);
+  stack.defer(() => deleteTopology(other));
+  return other;
 }
 
 describe("topology", () => {
@@ -53,6 +63,55 @@ describe("topology", () => {
     expect(await ensureTopology(bus)).toEqual([difference]);
     expect(await applyTopology(bus)).toEqual([difference]);
     expect(await diffTopology(bus)).toEqual([]);
+  });
+
+  it("keeps a limit that retains more than the default, and its records", async () => {
+    await using stack = new AsyncDisposableStack();
+    const other = await startPrefix(stack, "limits");
+    const { streams } = other.jsm;
+    await streams.update("limits-FLOWS", { max_age: 0, max_msgs_per_subject: 2, max_bytes: 9999 });
+    const subject = other.names.flows.replaceAll(/[*>]/g, "a");
+    for (const text of ["old", "new"]) await other.nc.request(subject, text);
+
+    expect(await applyTopology(other)).toMatchObject([
+      { kind: "keep", setting: "max_msgs_per_subject", is: 2 },
+      { kind: "keep", setting: "max_age", is: 0 },
+      { kind: "update", setting: "max_bytes", wanted: -1 },
+    ]);
+    expect(await streams.info("limits-FLOWS")).toMatchObject({
+      config: { max_age: 0, max_msgs_per_subject: 2, max_bytes: -1 },
+      state: { messages: 2 },
+    });
+    expect(await ensureTopology(other)).toEqual([]);
+  });
+
+  it("changes nothing if one change is impossible", async () => {
+    await using stack = new AsyncDisposableStack();
+    const other = await startPrefix(stack, "fixed");
+    await other.jsm.streams.update("fixed-CONFIG", { max_bytes: 9999 });
+    await other.jsm.streams.update("fixed-FLOWS", { deny_purge: true });
+    const before = await diffTopology(other);
+    await expect(applyTopology(other)).rejects.toMatchObject({
+      code: "refused",
+      details: { lines: ["fixed-FLOWS deny_purge: true → false"] },
+    });
+    await expect(applyTopology(other, { replicas: 3 })).rejects.toThrow("need a cluster");
+    expect(await diffTopology(other)).toEqual(before);
+  });
+
+  it("refills CONTENT from the copy that an interrupted run has left", async () => {
+    await using stack = new AsyncDisposableStack();
+    const other = await startPrefix(stack, "refill");
+    const subject = other.names.content("ab", 0);
+    await other.nc.request(subject, "former policy");
+    await saveContent(other, 1);
+    await other.jsm.streams.delete("refill-CONTENT");
+    await ensureTopology(other);
+
+    expect(await applyTopology(other)).toEqual([{ kind: "refill", stream: "refill-CONTENT" }]);
+    const record = await other.jsm.streams.getMessage("refill-CONTENT", { last_by_subj: subject });
+    expect(record?.string()).toBe("former policy");
+    expect(await diffTopology(other)).toEqual([]);
   });
 
   it("refuses streams that were made for another number of partitions", async () => {

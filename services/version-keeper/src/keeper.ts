@@ -318,6 +318,7 @@ class Keeper implements ServiceReducer {
   #initAlertMetrics(): void {
     const { options, outbox } = this.#context;
     for (const name of ALERT_COUNTERS) outbox.count(name, {}, 0);
-    outbox.gauge("ringwall_guard_seconds", options.guard / 1_000);
+    const { windowMs, isStrict } = options.guard;
+    outbox.gauge("ringwall_guard_seconds", isStrict ? windowMs / 1_000 : 0);
   }
 }

@@ -30,14 +30,24 @@ const LINK_URL = {
 
 const UNITS_MS: Readonly<Record<string, number>> = { h: HOUR_MS, d: DAY_MS };
 
+/** The setting of the flow guard. */
+export interface GuardSetting {
+  /** How far back flows count. 0 if the guard is off. */
+  readonly windowMs: number;
+  /** True if missing flow data refuses a commit too. */
+  readonly isStrict: boolean;
+}
+
 /**
- * Parses a duration such as `12h` or `7d` to milliseconds, or `off` to 0. Rejects more than two
- * weeks, because flows are not kept longer.
+ * Parses `auto`, `off`, or a duration such as `12h` or `7d`. Rejects more than two weeks, because
+ * flows are not kept longer.
  */
-function readGuard(given: string): number | undefined {
+function readGuard(given: string): GuardSetting | undefined {
+  if (given === "auto") return { windowMs: 7 * DAY_MS, isStrict: false };
+  if (given === "off") return { windowMs: 0, isStrict: false };
   const [, number, unit = ""] = /^([1-9]\d{0,2})([hd])$/.exec(given) ?? [];
-  const ms = Number(number) * (UNITS_MS[unit] ?? 0);
-  return given === "off" ? 0 : ms <= FLOW_DAYS * DAY_MS ? ms : undefined;
+  const windowMs = Number(number) * (UNITS_MS[unit] ?? 0);
+  return windowMs <= FLOW_DAYS * DAY_MS ? { windowMs, isStrict: true } : undefined;
 }
 
 const SIZES_AND_TIMES = ownOptions("RINGWALL_KEEPER_", {
@@ -85,9 +95,9 @@ export const OWN_OPTIONS = {
   ...JOURNAL_OPTIONS,
   ...ownOptions("RINGWALL_", {
     guard: {
-      default: "off",
-      help: "refuse commits that may deny flows observed in this period, such as 7d",
-      allowed: "off, or hours or days up to 14d, such as 12h or 7d",
+      default: "auto",
+      help: "auto: refuse commits that deny flows of the last 7 days; a period such as 7d: also when flow data is missing; or off",
+      allowed: "auto, off, or hours or days up to 14d, such as 12h or 7d",
       read: readGuard,
     },
     alertHosts: {
@@ -110,7 +120,7 @@ export const OWN_OPTIONS = {
   }),
 };
 
-/** Parsed option values. `guard` is in milliseconds, and 0 when off. */
+/** Parsed option values. */
 export type KeeperOptions = OwnValues<typeof OWN_OPTIONS>;
 
 export const DEFAULT_OPTIONS = defaultsOf(OWN_OPTIONS);

@@ -68,7 +68,9 @@ export class Lab implements AsyncDisposable {
     options: LabOptions = {},
   ): Promise<Scenario> {
     await using made = new AsyncDisposableStack();
-    const plane = made.use(await ControlPlane.start(options.plane));
+    // Scenarios probe ports and then close them, which the guard would refuse once a host has reported.
+    const environment = { RINGWALL_GUARD: "off", ...options.plane?.environment };
+    const plane = made.use(await ControlPlane.start({ ...options.plane, environment }));
     const net = made.use(await Netlab.open(`lab${++labCount}`));
     made.use(await BusRelay.open(net, plane.directory, plane.nats.port));
     const lab = new this(plane, net, made.move(), options);

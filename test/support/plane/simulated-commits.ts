@@ -62,7 +62,12 @@ export class SimulatedCommits {
         create: (): Reducer => ({ step: (...given) => around(name, () => reducer.step(...given)) }),
       });
     const actors = [
-      ...keepers.map((name) => spawn(name, createKeeper({ ...env(name), options: { guard } }))),
+      ...keepers.map((name) =>
+        spawn(
+          name,
+          createKeeper({ ...env(name), options: { guard: { windowMs: guard, isStrict: true } } }),
+        ),
+      ),
       spawn("renderer", createRenderer(env("renderer"))),
       spawn("flows", createFlowKeeper(env("flows"))),
     ];

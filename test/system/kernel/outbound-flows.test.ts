@@ -125,7 +125,7 @@ kernelSuite("outbound flows", () => {
     const refused = await plane.ringwall(enforce);
     expect(refused.code).toBe(3);
     expect(refused.stderr.match(/web-1 called .* at .*/g)).toEqual([
-      expect.stringContaining("web-1 called 10.1.0.3/32 at port 25 "),
+      expect.stringContaining("web-1 called 10.1.0.3/32 at 25/tcp "),
     ]);
     expect(refused.stderr).toContain("incomplete: outbound: no flow data exists for this period");
     await plane.must([...enforce, "--override", "SMTP is meant to stop", "--wait=60"]);
@@ -135,7 +135,7 @@ kernelSuite("outbound flows", () => {
 
     const narrowed = CLOSED.replace("closed", "sent-shop-web");
     const closing = await plane.ringwall(["apply", "-f", "-"], narrowed);
-    expect(closing.stderr).toContain("web-1 called db-1 at port 5432 ");
+    expect(closing.stderr).toContain("web-1 called db-1 at 5432/tcp ");
     expect(closing.stderr).toContain("web-1 called 10.1.0.3/32 at gre ");
   });
 

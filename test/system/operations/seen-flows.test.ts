@@ -2,21 +2,12 @@ import { appendFile, cp, mkdtemp, readFile, rm, writeFile } from "node:fs/promis
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { create, fromBinary, toBinary, toJsonString } from "@bufbuild/protobuf";
-import { addressBytes, DAY_S } from "@ringwall/analysis";
 import { type Bus, connectBus } from "@ringwall/bus";
-import { partitionOf } from "@ringwall/streams";
-import {
-  FlowAnswer,
-  FlowFileSchema,
-  FlowVerdict,
-  ListFlowsRequestSchema,
-  ListFlowsResponseSchema,
-  StoreFlowsRequestSchema,
-  StoreFlowsResponseSchema,
-} from "@ringwall/wire";
+import { FlowFileSchema, ListFlowsRequestSchema, ListFlowsResponseSchema } from "@ringwall/wire";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { ControlPlane } from "../../support/plane/control-plane.ts";
 import { ADMITTED } from "../../support/plane/estate.ts";
+import { recordFlows } from "../../support/plane/recorded-flows.ts";
 
 const REQUEST = { timeout: 60_000 };
 
@@ -27,45 +18,6 @@ let directory = "";
 const ruleset = (port: number) =>
   "kind: Ruleset\nname: db\nscope: {role: [db]}\nrules:\n  - name: sql\n" +
   `    peers: [{workloads: {role: [web]}}]\n    entries: [{protocol: tcp, ports: ["${port}"]}]\n`;
-
-/**
- * Stores flow pages for db-1 as its host would. They cover the last `days` days through tomorrow,
- * and their only flow is a recent one from web-1. With `outbound`, db-1 also called that port of web-1.
- */
-async function record(days = 8, outbound = false): Promise<void> {
-  const nowMs = Date.now();
-  const nowS = BigInt(Math.floor(nowMs / 1_000));
-  const today = Math.floor(nowMs / 1_000 / DAY_S);
-  for (let day = today - days; day <= today + 1; day += 1) {
-    const flow = {
-      source: addressBytes("10.30.0.1"),
-      prefixLength: 32,
-      protocol: 6,
-      port: 5432,
-      connections: 1204n,
-      answer: FlowAnswer.ANSWERED,
-      verdict: FlowVerdict.ALLOWED,
-      firstUnixS: nowS,
-      lastUnixS: nowS,
-    };
-    const page = {
-      day,
-      id: BigInt(nowMs * 2),
-      parts: 1,
-      flows: day === today ? [flow] : [],
-      ...(outbound && {
-        outboundFlows: day === today ? [flow] : [],
-        outboundFromUnixS: BigInt(day * DAY_S),
-      }),
-      fromUnixS: BigInt(day * DAY_S),
-      untilUnixS: BigInt((day + 1) * DAY_S),
-    };
-    const asked = create(StoreFlowsRequestSchema, { workload: "db-1", page });
-    const subject = bus.names.internal("flow.store", partitionOf("db-1"));
-    const answer = await bus.nc.request(subject, toBinary(StoreFlowsRequestSchema, asked), REQUEST);
-    expect(fromBinary(StoreFlowsResponseSchema, answer.data)).toMatchObject({ stored: true });
-  }
-}
 
 beforeAll(async () => {
   directory = await mkdtemp(join(tmpdir(), "ringwall-seen-"));
@@ -96,7 +48,7 @@ describe("a control plane with --guard 7d", () => {
     expect(early.stderr).toContain(
       "flow data for db-1 is incomplete: no flow data exists for this period",
     );
-    await record(1);
+    await recordFlows(bus, 1);
     const shorter = ["mode", "db-1", "enforced", "--since", "90m"];
     const guarded = await plane.ringwall(shorter);
     expect(guarded).toMatchObject({ code: 3 });
@@ -104,7 +56,7 @@ describe("a control plane with --guard 7d", () => {
     const preview = await plane.must([...shorter, "--dry-run", "--override", "a new host"]);
     expect(preview).toContain("safe: the change denies no flow seen in 90 min");
     expect(preview).toMatch(/^window: \S+ \d\d:\d\d to \S+ \d\d:\d\d UTC/m);
-    await record();
+    await recordFlows(bus);
     const safe = await plane.must(["mode", "db-1", "enforced"]);
     expect(safe).toContain("safe: the change denies no flow seen in 7 days");
   });
@@ -177,7 +129,7 @@ describe("a control plane with --guard 7d", () => {
       `  - peers: [{workloads: role=web}]\n    entries: [{protocol: tcp, ports: ["${port}"]}]\n`;
     const unknown = await plane.ringwall(["apply", "-f", "-"], sending(5432));
     expect(unknown.stderr).toContain("flow data for db-1 is incomplete: outbound: not recorded");
-    await record(8, true);
+    await recordFlows(bus, 8, true);
     await plane.must(["apply", "-f", "-"], sending(5432));
     const grouped = await plane.must(["flows", "--outbound", "--group-by", "role"]);
     expect(grouped).toMatch(/^db +web +5432\/tcp +1204/m);
@@ -207,7 +159,7 @@ describe("a control plane with --guard 7d", () => {
     tags: "core",
   }, async () => {
     const refused = await plane.ringwall(["apply", "-f", "-"], ruleset(5433));
-    expect(refused.stderr).toMatch(/web-1 called db-1 at port 5432 1204 times/);
+    expect(refused.stderr).toMatch(/web-1 called db-1 at 5432\/tcp 1204 times, last \d/);
     await plane.must(["apply", "-f", "-", "--override", "the port moves"], ruleset(5433));
     expect(await plane.must(["history"])).toContain("(override: the port moves)");
   });

@@ -84,7 +84,10 @@ export function addFlowOperations(
     };
   });
   readers.add("flow.check", (request) => checkDraft(deps, request));
-  guard.add("flow.check", (request) => checkDraft(deps, request));
+  guard.add("flow.check", function* (request) {
+    // The guard first sends an empty request, to tell a flow-keeper that hangs from a long check.
+    return request.draft === undefined ? {} : yield* checkDraft(deps, request);
+  });
   summaries.add("flow.summary", (request) => summarizeFlows(deps, request));
 }
 

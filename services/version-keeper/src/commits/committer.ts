@@ -6,7 +6,7 @@ import {
   readRequestedChanges,
   validateProposedChange,
 } from "@ringwall/config-tree";
-import type { Configuration, Finding } from "@ringwall/policy";
+import { type Configuration, type Finding, hasErrors } from "@ringwall/policy";
 import { commitId, type UnconfirmedCommit } from "@ringwall/streams";
 import { type CommitRequest, type CommitResponse, fromHex, toHex } from "@ringwall/wire";
 import type { KeeperLogs } from "../context.ts";
@@ -19,10 +19,17 @@ import { checkConfirmPermission } from "./confirm/confirm-permission.ts";
 import { checkConfirmFields, type Proposal, proposeRollback } from "./confirm/proposal.ts";
 import { checkRestorable } from "./confirm/released-hosts.ts";
 import { checkRollback } from "./confirm/rollback-guard.ts";
-import { guardFindings } from "./flow-guard.ts";
+import { guardFindings, unchecked } from "./flow-guard.ts";
 import { checkGuardrailPermission } from "./guardrail-permission.ts";
-import { changedPaths, checkInventoryPermission, hasOperatorRole } from "./permissions.ts";
+import {
+  changedPaths,
+  checkInventoryPermission,
+  hasOperatorRole,
+  mayReadFlows,
+} from "./permissions.ts";
 import { guardQuarantines } from "./quarantine/commit-guard.ts";
+import { readHeadDocuments } from "./quarantine/head-documents.ts";
+import { isOnlyQuarantine } from "./quarantine/recognize.ts";
 import { checkRepoFields } from "./repo-applies.ts";
 import { checkRepoPermission } from "./repo-permission.ts";
 import type { QuarantineJournal } from "./restore/quarantine-journal.ts";
@@ -245,13 +252,24 @@ export class Committer {
       if (refusal !== undefined)
         return config.head === base.head ? refusal : conflict(config, request);
     }
+    const isQuarantine =
+      !isOwn &&
+      proposed.isQuarantine &&
+      isOnlyQuarantine({
+        request,
+        change: proposed.change,
+        before: yield* readHeadDocuments(this.#deps),
+        after: configuration,
+        workloads: yield* fleet.members(),
+      });
     if (request.confirmWithinMs > 0n && !unchanged) {
       const members = yield* fleet.members();
       checkRestorable(this.#before(base), configuration, members, request.weakens);
     }
     // A rollback skips the flow guard: it restores a policy that was recently in force.
-    const guarded = unchanged || isOwn ? [] : yield* this.#guard(request, base, configuration);
-    if (guarded.length > 0 && request.override === "") {
+    const isGuarded = sender !== undefined && changesTree && !isQuarantine;
+    const guarded = isGuarded ? yield* this.#guard(request, sender, configuration) : [];
+    if (hasErrors(guarded) && request.override === "") {
       return rejected([...guarded, ...validated.warnings]);
     }
     const warnings = [...validated.warnings, ...guarded.map(asWarning)];
@@ -268,7 +286,7 @@ export class Committer {
     commit.keepsDeadline = fromHex(proposal.keepsDeadline ?? "");
     commit.claimedAuthor = claimedAuthor;
     commit.scope = sender?.scope?.selector ?? "";
-    commit.override = guarded.length > 0 ? request.override : validated.override;
+    commit.override = hasErrors(guarded) ? request.override : validated.override;
     if (takesBack !== undefined) {
       commit.takesBack = fromHex(takesBack.id);
       commit.weakens = [...(yield* takesBack.releases(this.#before(base), configuration))];
@@ -302,14 +320,22 @@ export class Committer {
     return yield* repeatQuarantines(this.#deps, valid, lost);
   }
 
-  /** Returns the flow guard's reasons to reject the commit, if any. */
-  *#guard(request: CommitRequest, base: Base, proposed: Configuration): Task<readonly Finding[]> {
+  /** Returns the flow guard's errors and warnings. */
+  *#guard(
+    request: CommitRequest,
+    sender: Sender,
+    proposed: Configuration,
+  ): Task<readonly Finding[]> {
     const { context, fleet } = this.#deps;
-    if (context.options.guard === 0) return [];
+    if (context.options.guard.windowMs === 0) return [];
+    if (this.#deps.head.state.kind === "bad")
+      return unchecked("the latest commit can't be loaded", context.options.guard);
+    const former = yield* readHeadDocuments(this.#deps);
     const workloads = yield* fleet.members();
-    const before = yield* fleet.merge(this.#before(base));
+    const before = yield* fleet.merge(former);
     const after = yield* fleet.merge(proposed);
-    return yield* guardFindings(context, { request, before, after, workloads });
+    const showsAddresses = mayReadFlows(context.names, sender);
+    return yield* guardFindings(context, { request, before, after, workloads, showsAddresses });
   }
 
   /**

@@ -42,3 +42,8 @@ export function changedPaths({ puts, deletes }: TreeChange): string[] {
 export function hasOperatorRole(names: Names, { publish }: Sender): boolean {
   return publish.some((pattern) => matches(pattern, names.api("config.inventory")));
 }
+
+/** True for the roles from observer up. */
+export function mayReadFlows(names: Names, { publish }: Sender): boolean {
+  return publish.some((pattern) => matches(pattern, names.api("flow.list")));
+}

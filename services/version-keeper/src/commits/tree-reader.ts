@@ -70,10 +70,12 @@ export class TreeReader {
     yield* config.catchUp();
     const { log } = config;
     const environment = log.environment || this.#context.environment;
+    const { windowMs, isStrict } = this.#context.options.guard;
+    const guard = { guardMs: BigInt(windowMs), guardIsStrict: isStrict };
     const id = toHex(request.commitId);
     const commit = id === "" ? log.head : log.commits.findLast((each) => each.id === id);
     if (commit === undefined) {
-      if (id === "") return { environment };
+      if (id === "") return { environment, ...guard };
       throw new ApiFailure("not_found", `CONFIG has no commit ${id}`);
     }
     const files = commit === log.head ? log.tree.sorted() : yield* this.#olderFiles(log, commit);
@@ -87,6 +89,7 @@ export class TreeReader {
     return {
       ...page,
       ...owners,
+      ...guard,
       applies: Array.from(applies, ([, apply]) => ({
         commit: commitSummary(log, apply),
         ledgerSha256: fromHex(apply.ledgerSha256),

@@ -15,7 +15,7 @@ export const KEEPER_METRICS: readonly MetricDescription[] = [
   ),
   gauge(
     "ringwall_guard_seconds",
-    "Time window of flows that the guard checks commits against; 0 if it is off",
+    "Period for which the guard requires complete flow data; 0 if --guard is auto or off",
   ),
   counter("ringwall_versions_advanced_total", "New policy versions assigned"),
   counter("ringwall_versions_malformed_total", "Malformed VERSIONS records"),

@@ -52,7 +52,7 @@ const COMMON = ownOptions("RINGWALL_", {
     default: "",
     read: (given: string) => (given === "" ? "none" : PORT.read(given)),
   },
-  httpHost: text("0.0.0.0", "listen address for --http-port; :: is IPv4 and IPv6"),
+  httpHost: text("127.0.0.1", "listen address for --http-port; :: is every address"),
   instance: {
     default: "",
     help: "id of this instance (default: random)",

@@ -30,10 +30,7 @@ function start(
     createsStreams,
     service: "echo",
     description: "Answers what it is asked",
-    options: serviceOptions(
-      [...nats.flags, "--http-port", "0", "--http-host", "127.0.0.1", ...flags],
-      {},
-    ),
+    options: serviceOptions([...nats.flags, "--http-port", "0", ...flags], {}),
     create,
     logDestination: { write: (line: string) => lines.push(line) },
   });
@@ -217,6 +214,12 @@ describe("startService", () => {
     expect(await said.promise).toEqual(["reconnected to NATS; resubscribing"]);
     await eventually("readiness", () => service.problems().length === 0);
     await service.stop();
+  });
+
+  it("listens for health checks on 127.0.0.1 alone by default", async () => {
+    await using service = await start(() => echo());
+    expect((await fetch(`http://127.0.0.1:${service.httpPort}/livez`)).status).toBe(200);
+    await expect(fetch(`http://127.0.0.2:${service.httpPort}/livez`)).rejects.toThrow();
   });
 
   it("refuses a port in use with a clear error", async () => {

@@ -35,6 +35,8 @@ const PUBLISHERS: Readonly<Record<string, readonly RoleName[]>> = {
   "rw.internal.flow.check": ["version-keeper", "admin"],
   "rw.flow.7.web-1.20000": ["flow-keeper", "admin"],
   "rw.audit": ["registrar", "version-keeper", "admin"],
+  "rw.blob.backup.0": ["version-keeper", "backup", "admin"],
+  "rw.blob.alerts.0": ["version-keeper", "admin"],
   "rw.config.commit": ["version-keeper", "admin"],
   "rw.version.7": ["version-keeper", "admin"],
   "rw.rendered.7": ["renderer", "admin"],

@@ -136,12 +136,13 @@ it("does not make a workload live again that expired after the backup", async ()
     (await api(own.bus).call("workload.list", {})).workloads.map((each) => each.presence);
   const text = parseJoinToken(await own.must(["token", "create", "--id", "gone"]));
   await joinHost({ text, workloads: ["gone"] });
-  await own.must(["backup", archive]);
+  const ownArchive = join(own.directory, "backup");
+  await own.must(["backup", ownArchive]);
   await own.stop();
   await own.add("control-plane", ["--stale-after-ms=1000", "--expire-after-ms=2000"]);
   await own.answering();
   await expect.poll(presence, POLL).toEqual([Presence.EXPIRED]);
 
-  await restoreStore(own, archive);
+  await restoreStore(own, ownArchive);
   await expect.poll(presence, POLL).toEqual([Presence.EXPIRED]);
 }, 240_000);

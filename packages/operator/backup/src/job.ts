@@ -41,6 +41,6 @@ export function jobFailure(job: Job, error: unknown, hint: string): OperatorErro
 /** Returns the error for credentials that may not use every stream. */
 export function notAdmin(): OperatorError {
   return new OperatorError("denied", "your role may not back up or restore the store", {
-    hint: "use an admin's credentials",
+    hint: "use an admin's credentials; for a backup, the keys folder `backup` is enough",
   });
 }

@@ -22,21 +22,23 @@ export async function isRestoreUnfinished(bus: Bus): Promise<boolean> {
 /** Returns the streams that hold more than what the services of a new installation write. */
 export async function findUsedStreams(bus: Bus): Promise<StreamName[]> {
   const { names } = bus;
-  const housekeeping: Partial<Record<StreamName, string>> = {
-    REGISTRY: names.registryOwners,
-    BLOBS: names.alertState,
-    CONTENT: names.content("trial", 0),
+  const housekeeping: Partial<Record<StreamName, readonly string[]>> = {
+    REGISTRY: [names.registryOwners],
+    BLOBS: [names.alertState, names.lastBackup],
+    CONTENT: [names.content("trial", 0)],
   };
   const used: StreamName[] = [];
   for (const stream of ARCHIVED_STREAMS) {
     const info = await findStream(bus, stream);
     if (info === undefined || info.state.messages === 0) continue;
-    const filter = housekeeping[stream];
-    const { state } =
-      filter === undefined
-        ? info
-        : await bus.jsm.streams.info(names.stream(stream), { subjects_filter: filter });
-    if (info.state.messages > Object.keys(state.subjects ?? {}).length) used.push(stream);
+    let others = info.state.messages;
+    for (const filter of housekeeping[stream] ?? []) {
+      const { state } = await bus.jsm.streams.info(names.stream(stream), {
+        subjects_filter: filter,
+      });
+      others -= Object.keys(state.subjects ?? {}).length;
+    }
+    if (others > 0) used.push(stream);
   }
   return used;
 }

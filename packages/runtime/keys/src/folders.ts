@@ -31,6 +31,7 @@ const SERVICES = {
 /** The client folders that `ringwall keys init` writes, with each client's role in each account. */
 const CLIENTS = {
   ...SERVICES,
+  backup: { control: "backup" },
   monitor: { control: "monitor" },
   admin: { control: "admin" },
 } satisfies Readonly<Record<string, Accounts>>;
@@ -48,6 +49,8 @@ export const SERVICE_NAMES = Object.keys(SERVICES) as readonly ServiceName[];
 export const ROOT_FOLDER = "root";
 /** The folder that holds the NATS servers' certificates and accounts. */
 export const SERVER_FOLDER = "nats";
+/** The folder with the keys of scheduled backups. */
+export const BACKUP_FOLDER = "backup";
 /** File in the servers' folder that lists the trusted operator and accounts. */
 export const ACCOUNTS_FILE = "accounts.conf";
 const ROOT_FILE = "keys.json";

@@ -30,6 +30,7 @@ export { DEFAULT_NATS_URL } from "./default-url.ts";
 export { KeysError, type KeysErrorCode } from "./errors.ts";
 export {
   ACCOUNTS_FILE,
+  BACKUP_FOLDER,
   type InitOptions,
   initKeys,
   isKeysDirectory,

@@ -2,7 +2,7 @@ import { createHmac, X509Certificate } from "node:crypto";
 import { mkdir, readdir, readFile } from "node:fs/promises";
 import { basename, join } from "node:path";
 import { writeLogin } from "./context.ts";
-import { ROOT_FOLDER, SERVER_FOLDER, SERVICE_NAMES } from "./folders.ts";
+import { BACKUP_FOLDER, ROOT_FOLDER, SERVER_FOLDER, SERVICE_NAMES } from "./folders.ts";
 import { credentialsFile, keysIn } from "./login.ts";
 import type { Root } from "./root.ts";
 import { readRouteHosts, writeRouteCertificate } from "./route-certificate.ts";
@@ -11,7 +11,7 @@ import { writeSecret } from "./secret-file.ts";
 /** The names under which the servers of the Helm chart reach each other. */
 const ROUTE_HOSTS = ["nats-0.nats-peers", "nats-1.nats-peers", "nats-2.nats-peers"];
 /** The folders that the manifests mount. The others, such as `admin`, are for clients. */
-const MOUNTED: ReadonlySet<string> = new Set([SERVER_FOLDER, ...SERVICE_NAMES]);
+const MOUNTED: ReadonlySet<string> = new Set([SERVER_FOLDER, ...SERVICE_NAMES, BACKUP_FOLDER]);
 const DAY_MS = 86_400_000;
 
 /** The folders that the chart's setup keeps as Secrets, in the order in which it creates them. */

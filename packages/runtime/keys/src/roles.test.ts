@@ -17,6 +17,7 @@ it("each role's NATS permissions change only on purpose", () => {
       "agent": "ac185a092d68",
       "agent-gateway": "0d36b415e02c",
       "author": "eb57148b719f",
+      "backup": "d4e418e132bc",
       "flow-keeper": "e654e60ca58a",
       "join": "5a1da3643621",
       "monitor": "d5fdef39fc10",

@@ -142,6 +142,18 @@ export function roles(prefix: string) {
       ],
       [...calls("flow.*"), ...internal("flow.store.*", "flow.check", "instance.flow-keeper.*")],
     ),
+    backup: {
+      account: "control",
+      is: "reads the store for a backup, and records that it made one",
+      publish: [
+        "$JS.API.INFO",
+        "$JS.API.STREAM.INFO.*",
+        `${prefix}.blob.backup.0`,
+        ...reads("CONFIG", "BLOBS", "REGISTRY", "TOKENS", "RENDERED", "CONTENT", "VERSIONS"),
+        ...reads("CHECKPOINTS", "AUDIT", "FLOWS"),
+      ],
+      subscribe: [own],
+    },
     monitor: person("reads service health and agent states", ...grantsOf("monitor")),
     viewer: person("reads everything except flows and the audit log", ...grantsOf("viewer")),
     observer: person("also reads flows", ...grantsOf("observer")),

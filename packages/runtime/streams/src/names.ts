@@ -27,6 +27,8 @@ export function names(prefix: string = DEFAULT_PREFIX) {
      * with a file, and no other reader of that stream sees it.
      */
     alertState: `${prefix}.blob.alerts.0`,
+    /** Subject of an empty record in BLOBS that `ringwall backup` stores after each backup. */
+    lastBackup: `${prefix}.blob.backup.0`,
     /** Subject of a record in BLOBS that only keeps room free for quarantines and revocations. */
     ballast: (part: number | "*") => `${prefix}.blob.ballast.${part}`,
     /** Subject of a workload's key in the REGISTRY bucket. */

@@ -75,13 +75,22 @@ export class ArchiveWriter implements AsyncDisposable {
     if (this.#failure !== undefined) throw this.#failure;
   }
 
-  /** Completes the archive, and durably moves it into place. */
-  async finish(manifest: Manifest): Promise<ArchiveSummary> {
+  /**
+   * Completes the archive, and durably moves it into place. `check` is given the complete temporary
+   * file first, and can throw to leave the target as it is.
+   */
+  async finish(
+    manifest: Manifest,
+    check?: (draft: string) => Promise<void>,
+  ): Promise<ArchiveSummary> {
     for (const [stream, { records }] of this.#pending)
       this.#addBlock(stream, Buffer.concat(records));
     this.#addBlock(MANIFEST, Buffer.from(JSON.stringify(manifest)));
+    this.#enqueue(() => this.#file.sync());
+    await this.#queue;
+    this.throwIfFailed();
+    await check?.(this.#temporary);
     this.#enqueue(async () => {
-      await this.#file.sync();
       await rename(this.#temporary, this.#path);
       await syncDirectory(dirname(this.#path));
     });

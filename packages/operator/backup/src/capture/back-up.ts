@@ -1,9 +1,18 @@
-import { OperatorError } from "@ringwall/basics";
+import { stat } from "node:fs/promises";
+import { messageOf, OperatorError } from "@ringwall/basics";
 import type { Bus } from "@ringwall/bus/store";
 import { ConfigLog, readConfigRecord, type UnconfirmedCommit } from "@ringwall/streams";
 import { ArchiveWriter } from "../archive/archive-writer.ts";
 import { ARCHIVED_STREAMS, type ArchiveSummary, type StreamCut } from "../archive/format.ts";
 import { type Job, jobFailure, withRetry } from "../job.ts";
+import {
+  datedPath,
+  type Pruning,
+  planPruning,
+  removeAbandonedDrafts,
+  removeFile,
+} from "../keep/dated-files.ts";
+import { checkReplaceable } from "../keep/replace.ts";
 import { findStream, findUsedStreams, isRestoreUnfinished } from "../store-state.ts";
 import { findCut } from "./find-cut.ts";
 import { StreamCopy } from "./stream-copy.ts";
@@ -19,10 +28,21 @@ interface BackupOptions extends Job {
 /** An archive, and the commit that awaited confirmation when it was written. */
 interface Backup extends ArchiveSummary {
   readonly waiting: UnconfirmedCommit | undefined;
+  readonly path: string;
+  /** The earlier archives of a directory that were deleted. */
+  readonly deleted: readonly string[];
+  /** The earlier archives of a directory with history that no newer one has. */
+  readonly irreplaceable: readonly string[];
+  /** Why other files of the directory could not be read or deleted. */
+  readonly warnings: readonly string[];
 }
 
-/** Writes a consistent archive of a store that may be in use. Throws OperatorError. */
-export async function backUp(bus: Bus, path: string, options: BackupOptions): Promise<Backup> {
+/**
+ * Writes a consistent archive of a store that may be in use. If `target` is a directory, the archive
+ * gets a dated name, and outdated ones are deleted afterwards. No history is ever lost by that, or by
+ * replacing a file. Throws OperatorError.
+ */
+export async function backUp(bus: Bus, target: string, options: BackupOptions): Promise<Backup> {
   try {
     await withRetry(options, () => checkSource(bus));
     const environment = await withRetry(options, () => readEnvironment(bus));
@@ -32,25 +52,51 @@ export async function backUp(bus: Bus, path: string, options: BackupOptions): Pr
         `this control plane serves environment "${environment}", not "${options.environment}"`,
       );
     }
+    const isDated = await isDirectory(target);
+    if (isDated) await removeAbandonedDrafts(target);
+    const path = isDated ? datedPath(target, new Date()) : target;
     await using writer = await ArchiveWriter.create(path);
     const config = new ConfigLog("ids");
     const streams = await copyStore(bus, writer, config, options);
     const { installation } = options;
     const time = new Date().toISOString();
-    const summary = await writer.finish({
-      time,
-      installation,
-      prefix: bus.names.prefix,
-      environment,
-      streams,
+    const manifest = { time, installation, prefix: bus.names.prefix, environment, streams };
+    let pruning: Pruning = { outdated: [], irreplaceable: [], unreadable: [] };
+    const summary = await writer.finish(manifest, async (draft) => {
+      await checkReplaceable(path, draft, options);
+      if (isDated) pruning = await planPruning(target, { path, draft }, options);
     });
-    return { ...summary, waiting: config.unconfirmed };
+    return { ...summary, waiting: config.unconfirmed, path, ...(await prune(pruning)) };
   } catch (error) {
     throw jobFailure(options, error, "no archive was written or replaced");
   }
 }
 
-/** Keeps a scheduled backup from replacing a good archive after the store was lost. */
+/** Returns whether `target` is a directory, or ends with a slash and so names no file. */
+export async function isDirectory(target: string): Promise<boolean> {
+  return (
+    target.endsWith("/") || (await stat(target).catch(() => undefined))?.isDirectory() === true
+  );
+}
+
+/** The new archive is in place by now, so a file that cannot be deleted is only a warning. */
+async function prune({
+  outdated,
+  irreplaceable,
+  unreadable,
+}: Pruning): Promise<Pick<Backup, "deleted" | "irreplaceable" | "warnings">> {
+  const deleted: string[] = [];
+  const warnings = [...unreadable];
+  for (const file of outdated) {
+    await removeFile(file).then(
+      () => deleted.push(file),
+      (error: unknown) => warnings.push(messageOf(error)),
+    );
+  }
+  return { deleted, irreplaceable, warnings };
+}
+
+/** Refuses a store of which an archive would be useless. */
 async function checkSource(bus: Bus): Promise<void> {
   if (await isRestoreUnfinished(bus))
     throw new OperatorError("refused", "a restore into this store is unfinished");

@@ -1,7 +1,7 @@
 import { randomUUID } from "node:crypto";
 import { setTimeout as delay } from "node:timers/promises";
 import { OperatorError } from "@ringwall/basics";
-import { type Bus, ensureTopology, isStreamNotFound } from "@ringwall/bus/store";
+import { type Bus, chooseReplicas, ensureTopology, isStreamNotFound } from "@ringwall/bus/store";
 import { RESTORE_METADATA, STREAMS, type StreamName, streamSettings } from "@ringwall/streams";
 import type { Archive } from "../archive/archive.ts";
 import { type Job, jobFailure, withRetry } from "../job.ts";
@@ -38,7 +38,10 @@ export async function restore(
     // First wait for JetStream: until a cluster has formed, its servers don't see each other's clients.
     await withRetry(options, () => bus.jsm.getAccountInfo());
     checkCompatible(bus, archive.summary.manifest, options);
-    const replicas = chooseReplicas(bus, options.replicas);
+    const streams = await withRetry(options, () =>
+      Promise.all(STREAMS.map((name) => findStream(bus, name))),
+    );
+    const replicas = chooseReplicas(bus.nc, options.replicas, streams);
     using _claim = await claimRestore(bus);
     await checkServicesStopped(bus);
     const state = await withRetry(options, () => inspectTarget(bus, archive, replicas));
@@ -57,12 +60,6 @@ export async function restore(
   } catch (error) {
     throw jobFailure(options, error, hint);
   }
-}
-
-function chooseReplicas(bus: Bus, wanted: number | undefined): number {
-  if (bus.nc.info?.cluster) return wanted ?? 3;
-  if ((wanted ?? 1) === 1) return 1;
-  throw new OperatorError("refused", `${wanted} replicas need a cluster, but NATS is one server`);
 }
 
 async function inspectTarget(

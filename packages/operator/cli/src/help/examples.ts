@@ -91,7 +91,7 @@ export const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
   "alerts test": ["on-call"],
   "topology diff": [""],
   "topology apply": ["", "--replicas 5"],
-  backup: ["ringwall.backup"],
+  backup: ["ringwall.backup", "/var/backups/ringwall --daily"],
   restore: ["ringwall.backup --check", "ringwall.backup"],
   migrate: ["--store /var/lib/nats --keys keys --dry-run"],
   doctor: [""],

@@ -2,12 +2,17 @@ import {
   Archive,
   type ArchiveSummary,
   backUp,
+  isDirectory,
   type Job,
+  KEPT_DAYS,
+  KEPT_NEWEST,
   type PendingState,
   readPendingState,
+  recordBackup,
+  repeatDaily,
   restore,
 } from "@ringwall/backup";
-import { OperatorError } from "@ringwall/basics";
+import { messageOf, OperatorError } from "@ringwall/basics";
 import { count, formatIdList, timeText } from "@ringwall/client";
 import { accountOf } from "@ringwall/keys";
 import { Command, Option } from "commander";
@@ -21,6 +26,11 @@ import { KEY_PREFIX_LENGTH } from "./token.ts";
 /** Progress is printed as whole lines, which also suit the log of a scheduled backup. */
 const PROGRESS_INTERVAL_MS = 2000;
 
+interface BackupOptions {
+  readonly flows?: boolean;
+  readonly daily?: boolean;
+}
+
 interface RestoreOptions {
   readonly check?: boolean;
   readonly replicas?: string;
@@ -32,12 +42,18 @@ export function backupCommand(context: CommandContext): Command {
   return new Command()
     .description(
       "Writes a consistent, checksummed archive of the store. The services may keep running. " +
-        "Needs an admin's credentials. The archive has no private keys: back those up separately.",
+        "Needs the keys `backup` or an admin's. The archive has no private keys: back those up separately.\n" +
+        "A file is replaced only by a complete archive that has all its history. A directory gets a " +
+        `dated file, and keeps the ${KEPT_NEWEST} newest, one for each of ${KEPT_DAYS} days, and any ` +
+        "with history that the newer ones lack.",
     )
-    .argument("<file>", "the archive, or - for stdout; only a complete backup replaces it")
+    .argument("<target>", "a file, a directory, or - for stdout")
     .option("--flows", "include the observed flows")
-    .action((file: string, options: { flows?: boolean }, command: Command) =>
-      withSession(context, command, (session) => runBackup(session, file, options.flows === true)),
+    .option("--daily", "keep running, and back up into a directory now and every 24 hours")
+    .action((target: string, options: BackupOptions, command: Command) =>
+      withSession(context, command, (session) =>
+        (options.daily ? runDaily : runBackup)(session, target, options),
+      ),
     );
 }
 
@@ -67,29 +83,54 @@ export function restoreCommand(context: CommandContext): Command {
     );
 }
 
-async function runBackup(session: Session, file: string, flows: boolean): Promise<void> {
+async function runDaily(session: Session, target: string, options: BackupOptions): Promise<void> {
+  const { out, interrupted: signal } = session;
+  if (target === "-" || !(await isDirectory(target)))
+    throw new OperatorError("usage", `--daily needs a directory, and ${target} is none`);
+  if (out.json) throw new OperatorError("usage", "--daily cannot be used with --json");
+  await repeatDaily(() => runBackup(session, target, options), {
+    signal,
+    onFailure: ({ message, details: { lines = [], hint } }) => {
+      out.warn(`no backup was made, trying again: ${message}`);
+      out.note([...lines, ...(hint === undefined ? [] : [hint])].map((line) => `  ${line}`));
+    },
+  });
+}
+
+async function runBackup(session: Session, target: string, options: BackupOptions): Promise<void> {
   const { globals, out, interrupted } = session;
-  if (file === "-" && out.json)
+  if (target === "-" && out.json)
     throw new OperatorError("usage", "--json and the archive cannot both go to stdout", {
       hint: "name a file",
     });
-  await using piped = file === "-" ? await PipedArchive.create(process.stdout) : undefined;
+  await using piped = target === "-" ? await PipedArchive.create(process.stdout) : undefined;
   await using operator = await connectOperator(globals, out, interrupted);
-  const { waiting, ...summary } = await backUp(operator.bus, piped?.path ?? file, {
+  const backup = await backUp(operator.bus, piped?.path ?? target, {
     ...createJob(session),
     installation: readInstallation(session),
     environment: globals.environment,
-    flows,
+    flows: options.flows === true,
   });
-  const { data, line } = describeArchive(file, summary);
+  const { path, waiting, deleted, irreplaceable, warnings } = backup;
+  const { data, line } = describeArchive(path, backup);
   if (waiting !== undefined) {
     out.warn(
       `commit ${waiting.commit.sequence} awaits confirmation. After a restore of this backup, you may have to confirm or reject it yourself.`,
     );
   }
-  if (piped === undefined) return out.result(data, () => [`wrote ${file}`, line]);
-  await piped.writeStandardOutput(interrupted);
-  out.note(["wrote the archive to stdout", line]);
+  for (const file of irreplaceable)
+    out.warn(`${file} has history that the newer archives lack, so it stays until you remove it`);
+  for (const warning of warnings) out.warn(warning);
+  await piped?.writeStandardOutput(interrupted);
+  await recordBackup(operator.bus).catch((error: unknown) =>
+    out.warn(`\`ringwall status\` will not know of this backup: ${messageOf(error)}`),
+  );
+  if (piped !== undefined) return out.note(["wrote the archive to stdout", line]);
+  out.result({ ...data, ...(path !== target && { deleted, irreplaceable }) }, () => [
+    `wrote ${path}`,
+    line,
+    ...(deleted.length > 0 ? [`deleted ${count(deleted.length, "older archive")}`] : []),
+  ]);
 }
 
 async function runRestore(session: Session, file: string, options: RestoreOptions): Promise<void> {

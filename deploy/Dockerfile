@@ -20,12 +20,12 @@ RUN { command -v nft && command -v conntrack && command -v ip; } >/dev/null \
       || { apt-get update \
         && apt-get install -y --no-install-recommends nftables conntrack iproute2 \
         && rm -rf /var/lib/apt/lists/*; }
-# Key volumes inherit their owner from these folders.
+# Volumes inherit their owner from these folders.
 # The services do not run as root. The agent gets CAP_NET_ADMIN as an ambient capability or runs as root.
 RUN install -d -o 10001 -g 0 -m 0770 /var/lib/ringwall \
-    && install -d -o 10001 -m 0700 /etc/ringwall/keys \
+    && install -d -o 10001 -m 0700 /etc/ringwall/keys /var/backups/ringwall \
     && cd /etc/ringwall/keys \
-    && install -d -o 10001 -m 0700 nats registrar renderer version-keeper agent-gateway flow-keeper admin
+    && install -d -o 10001 -m 0700 nats registrar renderer version-keeper agent-gateway flow-keeper backup admin
 COPY --from=bundle /src/dist /opt/ringwall
 USER 10001:10001
 # Limit V8's young generation, which otherwise grows for hours with no gain in speed: docs/setup/sizing.md

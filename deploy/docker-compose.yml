@@ -16,6 +16,8 @@ x-service: &service
     RINGWALL_KEYS: /run/ringwall/keys
     RINGWALL_NATS_MONITOR_URL: http://nats:8222
     RINGWALL_ENVIRONMENT: prod
+    # Lets a Prometheus on the network `control` scrape the services.
+    RINGWALL_HTTP_HOST: 0.0.0.0
     <<: &telemetry
       OTEL_SDK_DISABLED: ${OTEL_SDK_DISABLED:-true}
       # The service `tracing` creates the file `on`. If you set OTEL_SDK_DISABLED, that alone decides.
@@ -88,6 +90,7 @@ services:
       - version-keeper-keys:/etc/ringwall/keys/version-keeper
       - agent-gateway-keys:/etc/ringwall/keys/agent-gateway
       - flow-keeper-keys:/etc/ringwall/keys/flow-keeper
+      - backup-keys:/etc/ringwall/keys/backup
       - admin-keys:/etc/ringwall/keys/admin
 
   nats:
@@ -263,6 +266,20 @@ services:
     volumes: [*example, "admin-keys:/run/ringwall/keys:ro"]
     depends_on: [web-1, api-1, api-2, db-1, bastion-1]
 
+  # Backs up at each start, and then daily: docs/operations/backup.md
+  backup:
+    <<: *cli
+    restart: unless-stopped
+    # `docker compose logs backup` shows its output, which would otherwise follow the console's address.
+    attach: false
+    command: [ringwall, backup, /var/backups/ringwall, --daily]
+    environment: { RINGWALL_CONTEXT: /run/ringwall/keys }
+    healthcheck:
+      test: [CMD-SHELL, "find /var/backups/ringwall -name '*.backup' -mtime -2 | grep -q ."]
+    volumes: ["backup-keys:/run/ringwall/keys:ro", "backups:/var/backups/ringwall"]
+    depends_on:
+      first-commit: { condition: service_completed_successfully }
+
   # Starts last, so that its address ends the output of `docker compose up`.
   console:
     <<: *cli
@@ -343,8 +360,10 @@ volumes:
   version-keeper-keys: {}
   agent-gateway-keys: {}
   flow-keeper-keys: {}
+  backup-keys: {}
   admin-keys: {}
   store: {}
+  backups: {}
   revocations: {}
   quarantines: {}
   alert-secrets: {}

@@ -9,6 +9,7 @@ resources:
   - nats.yaml
   - rbac.yaml
   - services.yaml
+  - backup.yaml
   - disruption.yaml
   - agent.yaml
 images:

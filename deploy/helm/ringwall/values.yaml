@@ -66,6 +66,12 @@ revocations:
   # Keep the journals of revocations and quarantines on PersistentVolumes. If false, they last as long as their pods.
   persistent: true
 
+# Daily backups on a volume of their own, which outlasts `helm uninstall`: see docs/operations/backup.md.
+backup:
+  enabled: true
+  # The size of that volume. It holds about 20 archives.
+  storage: 5Gi
+
 # See docs/operations/alerts.md.
 alerts:
   # The hosts that alerts may be posted to, as HOST or HOST:PORT.

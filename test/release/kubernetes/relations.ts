@@ -133,7 +133,11 @@ function needs(container: Readonly<Record<string, unknown>>): string[] {
   };
   demand(String(container.image).includes(":"), `image ${String(container.image)} has no tag`);
   demand(container.readinessProbe !== undefined, "no readinessProbe");
-  demand(container.startupProbe !== undefined, "no startupProbe");
+  // A start-up probe only holds back the liveness probe.
+  demand(
+    container.startupProbe !== undefined || container.livenessProbe === undefined,
+    "no startupProbe",
+  );
   demand(at(container, "resources", "requests", "cpu") !== undefined, "no cpu request");
   demand(at(container, "resources", "requests", "memory") !== undefined, "no memory request");
   demand(at(container, "resources", "limits", "memory") !== undefined, "no memory limit");

@@ -46,6 +46,15 @@ describe("a single server without systemd", { timeout: 180_000 }, () => {
     expect(await succeed(shell, "ringwall token list")).toContain("used up");
   });
 
+  it("backs up by itself once it has data, with keys that can change nothing", async () => {
+    await succeedEventually(
+      shell,
+      "set -- ringwall-server/backups/*.backup; ringwall restore --check $1",
+    );
+    const asBackup = await shell.run("ringwall --context ringwall-server/keys/backup token create");
+    expect(asBackup.code, asBackup.stderr).toBe(5);
+  });
+
   it("adds, lists and revokes an operator, who is found by name", async () => {
     const states = async () => {
       const { operators } = JSON.parse(await succeed(shell, "ringwall operator list --json"));
@@ -119,8 +128,13 @@ describe("a cluster", { timeout: 300_000 }, () => {
     expect(varz).toMatchObject({ cluster: { tls_required: true, tls_verify: true } });
     await succeed(shell, 'ringwall operator add alice --role viewer --nats-url "$A"');
     await succeedEventually(shell, "ringwall history --context alice; test -e alice/servers.json");
+    for (const host of [A, B, C])
+      await succeedEventually(shell, `ls ${cluster}/${host}/backups/*.backup`);
+    await succeed(shell, "ringwall backup one.backup");
     await stopFirst?.();
     await succeedEventually(shell, installBlock("token"));
+    // Whichever server leads a stream, the archive continues the same history.
+    await succeedEventually(shell, "ringwall backup one.backup");
   });
 
   it("is reached by a context that names only the server that is down", async () => {
@@ -210,7 +224,7 @@ describe("a server with systemd", { timeout: 60_000 }, () => {
     const folder = join(shell.home, "etc");
     expect(steps).toContain(`systemctl enable --now ${folder}/*.service`);
     const units = Object.entries(filesIn(folder)).filter(([name]) => name.endsWith(".service"));
-    expect(units).toHaveLength(2);
+    expect(units).toHaveLength(3);
     for (const [, unit] of units) {
       const paths = /^ExecStart=(.*)$/m.exec(unit)?.[1]?.match(/\/\S+/g) ?? ["no ExecStart"];
       expect(paths.filter((path) => !existsSync(path))).toEqual([]);

@@ -47,7 +47,7 @@ rules:
     verbs: ["get"]
     resourceNames:
       - ringwall-join
-      {{- range splitList " " (print "root nats admin " (include "ringwall.services" .)) }}
+      {{- range splitList " " (print "root nats admin backup " (include "ringwall.services" .)) }}
       - ringwall-keys-{{ . }}
       {{- end }}
   # Restarts the agents, which would see a new Secret only after about a minute.

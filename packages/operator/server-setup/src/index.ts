@@ -20,4 +20,11 @@ export {
   requireHostsUrl,
   type SingleServer,
 } from "./single-server.ts";
-export { CONSOLE_ENVIRONMENT_FILE, ENVIRONMENT_FILE, SYSTEM_STORE } from "./units.ts";
+export {
+  BACKUP_KEYS,
+  CONSOLE_ENVIRONMENT_FILE,
+  ENVIRONMENT_FILE,
+  PLAIN_BACKUPS,
+  SYSTEM_BACKUPS,
+  SYSTEM_STORE,
+} from "./units.ts";

@@ -1,7 +1,8 @@
+import { existsSync } from "node:fs";
 import { cp, mkdir, readdir, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { OperatorError, systemCode } from "@ringwall/basics";
-import { initKeys, SERVICE_NAMES } from "@ringwall/keys";
+import { BACKUP_FOLDER, initKeys, SERVICE_NAMES } from "@ringwall/keys";
 import { writeConsoleSecrets } from "./console-setup.ts";
 import { type Server, writeServerFolder } from "./server-folder.ts";
 import type { SingleServer } from "./single-server.ts";
@@ -84,7 +85,9 @@ async function writeFiles(installation: Installation): Promise<void> {
 /** Copies the key folders that a cluster's server gets into its folder, over those that it has. */
 export async function copyServerKeys(keys: string, folder: string): Promise<void> {
   await mkdir(join(folder, "keys"), { recursive: true, mode: 0o700 });
-  for (const name of SERVER_KEYS)
+  // The folder of a server that 0.8.0 set up has no keys for backups.
+  const backup = existsSync(join(keys, BACKUP_FOLDER)) ? [BACKUP_FOLDER] : [];
+  for (const name of [...SERVER_KEYS, ...backup])
     await cp(join(keys, name), join(folder, "keys", name), { recursive: true });
 }
 

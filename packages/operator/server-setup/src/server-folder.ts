@@ -24,7 +24,11 @@ export interface Server {
   readonly natsServer: string;
   /** Undefined: write no units, and keep the store in the server's folder. */
   readonly systemd:
-    | { readonly directory: string; readonly controlPlane: ServiceProgram }
+    | {
+        readonly directory: string;
+        readonly controlPlane: ServiceProgram;
+        readonly cli: ServiceProgram;
+      }
     | undefined;
   /** Set for the one server that runs the shared console. */
   readonly console?: ConsoleSetup | undefined;

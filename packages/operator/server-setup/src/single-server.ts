@@ -4,7 +4,12 @@ import { parseEnv } from "node:util";
 import { OperatorError, systemCode } from "@ringwall/basics";
 import { contextFile, readContextFiles } from "@ringwall/keys";
 import { natsUrl, parseAddress } from "./address.ts";
-import { CONSOLE_ENVIRONMENT_FILE, CONSOLE_FOLDER, ENVIRONMENT_FILE } from "./units.ts";
+import {
+  CONSOLE_ENVIRONMENT_FILE,
+  CONSOLE_FOLDER,
+  ENVIRONMENT_FILE,
+  PLAIN_BACKUPS,
+} from "./units.ts";
 
 /** The server whose options a new cluster, or the server that replaces it, takes over. */
 export interface SingleServer {
@@ -25,7 +30,7 @@ const GENERATED_VARIABLE =
 /** Comments, and the lines that are expected to differ in a cluster. */
 const REPLACED_LINE =
   /^(#|(server_name|listen|http):|resolver \{ type: full, dir: "[^"]*" \}$|RINGWALL_(NATS_URL|NATS_MONITOR_URL|REPLICAS)=)/;
-const GENERATED_FILES = ["bin", "data", CONSOLE_FOLDER];
+const GENERATED_FILES = ["bin", "data", PLAIN_BACKUPS, CONSOLE_FOLDER];
 
 /** Reads the directory of a single server. Throws OperatorError `usage`, or KeysError. */
 export async function readSingleServer(directory: string): Promise<SingleServer> {

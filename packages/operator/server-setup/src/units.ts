@@ -1,14 +1,20 @@
 import { ALL_IN_ONE_NODE_OPTIONS } from "@ringwall/installation";
-import { SERVICE_NAMES } from "@ringwall/keys";
+import { BACKUP_FOLDER, SERVICE_NAMES } from "@ringwall/keys";
 import { WATCHDOG_FILE } from "./nats-watchdog.ts";
 import type { ServiceProgram } from "./service-access.ts";
 
 const NATS = "ringwall-nats";
 const CONTROL_PLANE = "ringwall-control-plane";
 const CONSOLE = "ringwall-console";
+const BACKUP = "ringwall-backup";
 
 /** The NATS store of a server that systemd runs. */
 export const SYSTEM_STORE = `/var/lib/${NATS}`;
+/** The daily backups of a server that systemd runs. */
+export const SYSTEM_BACKUPS = `/var/lib/${BACKUP}`;
+/** The daily backups of any other server, in its folder. */
+export const PLAIN_BACKUPS = "backups";
+export const BACKUP_KEYS = `keys/${BACKUP_FOLDER}`;
 /** Name of the unit file that every server with systemd has. */
 export const NATS_UNIT_FILE = `${NATS}.service`;
 /** Name of the file with the control plane's variables. */
@@ -24,6 +30,7 @@ export interface UnitPaths {
   readonly directory: string;
   readonly natsServer: string;
   readonly controlPlane: ServiceProgram;
+  readonly cli: ServiceProgram;
   /** Undefined if the server runs no console. */
   readonly console?: ServiceProgram | undefined;
 }
@@ -57,6 +64,7 @@ export function formatUnits(paths: UnitPaths): Record<string, string> {
   return {
     [NATS_UNIT_FILE]: natsUnit(paths),
     [`${CONTROL_PLANE}.service`]: controlPlaneUnit(paths),
+    [`${BACKUP}.service`]: backupUnit(paths),
     ...(paths.console && { [`${CONSOLE}.service`]: consoleUnit(paths.directory, paths.console) }),
   };
 }
@@ -115,6 +123,30 @@ Environment=RINGWALL_REVOCATIONS_DIR=%S/${CONTROL_PLANE}
 ${nodeSandbox(mounts)}
 [Install]
 WantedBy=multi-user.target
+`;
+}
+
+function backupUnit({ directory, cli: { node, script, mounts } }: UnitPaths): string {
+  return `[Unit]
+Description=Daily backups of the Ringwall control plane
+# It stops, starts and restarts with the control plane, as in a restore or an upgrade.
+PartOf=${CONTROL_PLANE}.service
+After=${CONTROL_PLANE}.service
+StartLimitIntervalSec=0
+
+[Service]
+Type=exec
+EnvironmentFile=${escapeSpecifiers(`${directory}/${ENVIRONMENT_FILE}`)}
+${privateCopy(BACKUP, directory, [BACKUP_KEYS])}
+ExecStart=${quote(node)} ${quote(script)} backup %S/${BACKUP} --daily --context ${BACKUP_KEYS}
+Restart=always
+RestartSec=60
+StateDirectory=${BACKUP}
+StateDirectoryMode=0700
+
+${nodeSandbox(mounts)}
+[Install]
+WantedBy=${CONTROL_PLANE}.service
 `;
 }
 

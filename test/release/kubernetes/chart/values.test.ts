@@ -22,7 +22,10 @@ const CASES: readonly Case[] = [
     ["replicas: 3", "replicas: 0", 'store_dir: "/data"'],
     ["replicas: 2"],
   ],
-  ["stop=all", ["replicas: 0", "kind: DaemonSet"], ["replicas: 1"]],
+  ["stop=all,backup.enabled=false", ["replicas: 0", "kind: DaemonSet"], ["replicas: 1", "--daily"]],
+  // The archives must stay within reach during a restore.
+  ["stop=all", ["--daily", "replicas: 1", "name: archives", "storage: 5Gi"]],
+  ["backup.storage=20Gi", ["--daily", "storage: 20Gi"]],
   ["profile=ha,nats.store=b", ['store_dir: "/data/ha-b"', 'dir: "/data/accounts"']],
   ["nats.storage=4Gi", ["max_file_store: 3276MB"]],
   ["nats.storage=100G", ["max_file_store: 76293MB"]],

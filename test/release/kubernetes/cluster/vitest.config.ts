@@ -11,6 +11,7 @@ const LAST = [
   "nodes.test.ts",
   "overlay.test.ts",
   "route-outages.test.ts",
+  "backup.test.ts",
   "churn.test.ts",
   "recovery.test.ts",
   "uninstall.test.ts",

@@ -2,15 +2,18 @@ import { join } from "node:path";
 import { CALLBACK_PATH } from "@ringwall/console-server";
 import { SERVER_DIRECTORY } from "@ringwall/installation";
 import {
+  BACKUP_KEYS,
   CONSOLE_ENVIRONMENT_FILE,
   ENVIRONMENT_FILE,
   folderOf,
   type Installation,
   NATS_COPY,
   needsNatsCopy,
+  PLAIN_BACKUPS,
   portOf,
   type Server,
   type SingleServer,
+  SYSTEM_BACKUPS,
 } from "@ringwall/server-setup";
 import { hostPort } from "@ringwall/text-formats";
 import { quoteShellWord } from "@ringwall/text-formats/shell-words";
@@ -33,7 +36,7 @@ export function nextSteps(installation: Installation, isDefaultContext: boolean)
     "",
     ...servers.flatMap(consoleSteps),
     ...firewallSteps(servers),
-    ...backupSteps(directory),
+    ...backupSteps(directory, servers[0]?.systemd ? SYSTEM_BACKUPS : `./${PLAIN_BACKUPS}`),
   ];
 }
 
@@ -66,7 +69,7 @@ export function joinedSteps(
     "",
     ...servers.flatMap(consoleSteps),
     ...(isLocal || servers.length === 0 ? [] : firewallSteps(servers)),
-    ...backupSteps(directory),
+    ...backupSteps(directory, SYSTEM_BACKUPS),
   ];
 }
 
@@ -80,8 +83,9 @@ function contextFlags(
   ].join("");
 }
 
-function backupSteps(directory: string): string[] {
+function backupSteps(directory: string, backups: string): string[] {
   return [
+    `Daily backups go to ${backups}; copy them to another machine.`,
     `Back up ${join(directory, "keys", "root")} and keep it offline:`,
     "anyone who has it controls the whole fleet.",
   ];
@@ -131,6 +135,9 @@ function startCommands(server: Server, directory: string): string[] {
     `  cd ${quoteShellWord(directory)}`,
     `  ${needsNatsCopy(server) ? NATS_COPY : quoteShellWord(server.natsServer)} --config nats.conf &`,
     `  env $(cat ${ENVIRONMENT_FILE}) ringwall serve &`,
+    `  mkdir -p ${PLAIN_BACKUPS}`,
+    `  env $(cat ${ENVIRONMENT_FILE}) ringwall backup ${PLAIN_BACKUPS} --daily \\`,
+    `    --context ${BACKUP_KEYS} &`,
   ];
 }
 

@@ -123,7 +123,11 @@ async function findPrograms(
   return {
     natsServer: await realpath(nats.path),
     systemd: template.hasUnits
-      ? { directory: SERVER_DIRECTORY, controlPlane: program("control-plane") }
+      ? {
+          directory: SERVER_DIRECTORY,
+          controlPlane: program("control-plane"),
+          cli: program("ringwall"),
+        }
       : undefined,
     keptConsole:
       variables === undefined

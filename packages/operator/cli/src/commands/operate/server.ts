@@ -192,6 +192,7 @@ async function writeServers(
     ? {
         directory: isCluster ? SERVER_DIRECTORY : directory,
         controlPlane: serviceProgram(process.execPath, findProgram("control-plane")),
+        cli: serviceProgram(process.execPath, findProgram("ringwall")),
       }
     : undefined;
   const nats = await provideNatsServer(session.context.environment, (text) => out.note(text));

@@ -51,7 +51,7 @@ describe("a single server without systemd", { timeout: 180_000 }, () => {
       shell,
       "set -- ringwall-server/backups/*.backup; ringwall restore --check $1",
     );
-    const asBackup = await shell.run("ringwall --context ringwall-server/keys/backup token create");
+    const asBackup = await shell.run("ringwall --context ringwall-server/keys/backup token list");
     expect(asBackup.code, asBackup.stderr).toBe(5);
   });
 
@@ -226,7 +226,7 @@ describe("a server with systemd", { timeout: 60_000 }, () => {
     const units = Object.entries(filesIn(folder)).filter(([name]) => name.endsWith(".service"));
     expect(units).toHaveLength(3);
     for (const [, unit] of units) {
-      const paths = /^ExecStart=(.*)$/m.exec(unit)?.[1]?.match(/\/\S+/g) ?? ["no ExecStart"];
+      const paths = /^ExecStart=(.*)$/m.exec(unit)?.[1]?.match(/(?<!\S)\/\S+/g) ?? ["no ExecStart"];
       expect(paths.filter((path) => !existsSync(path))).toEqual([]);
       expect(unit).toMatch(/^DynamicUser=yes$/m);
       expect(unit).not.toMatch(/keys\/(root|admin)/);

@@ -217,9 +217,10 @@ describe("startService", () => {
   });
 
   it("listens for health checks on 127.0.0.1 alone by default", async () => {
-    await using service = await start(() => echo());
+    const service = await start(() => echo());
     expect((await fetch(`http://127.0.0.1:${service.httpPort}/livez`)).status).toBe(200);
     await expect(fetch(`http://127.0.0.2:${service.httpPort}/livez`)).rejects.toThrow();
+    await service.stop();
   });
 
   it("refuses a port in use with a clear error", async () => {

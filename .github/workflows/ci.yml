@@ -33,7 +33,7 @@ jobs:
           - name: other suites
             suites: --except checks models server network release containers clusters
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
         with:
           fetch-depth: 0
           persist-credentials: false
@@ -46,7 +46,7 @@ jobs:
           ${{ matrix.suites }}
       - name: Keep the logs
         if: failure()
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v6
         with:
           name: logs of ${{ matrix.name }}
           path: .ci/results

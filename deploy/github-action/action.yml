@@ -1,6 +1,6 @@
 # The guide is docs/policies/ci.md.
 name: Ringwall
-description: Plans a pull request, applies a push, or checks for drift on a schedule.
+description: Plans a pull request, applies a push or a manual run, or checks for drift on a schedule.
 inputs:
   environment:
     description: The environment, as named by a file in targets/.
@@ -9,6 +9,10 @@ inputs:
     description: An operator's folder of keys, as tar.gz in base64. Never pass it for a pull request.
   arguments:
     description: Further arguments of `ringwall plan` or `ringwall apply`. Quotes group words, and nothing is expanded.
+  override:
+    description: The reason to apply despite the guard or a failed connection test. Only a manual run may have one.
+  public-snapshot:
+    description: Set to true to upload the fleet snapshot in a public repository too, where everybody can download it.
 runs:
   using: composite
   steps:
@@ -18,17 +22,20 @@ runs:
       env:
         RINGWALL_ENVIRONMENT: ${{ inputs.environment }}
         HAS_KEYS: ${{ inputs.keys != '' }}
+        OVERRIDE: ${{ inputs.override }}
+        PUBLIC_SNAPSHOT: ${{ inputs['public-snapshot'] }}
+        DEFAULT_BRANCH: ${{ github.event.repository.default_branch }}
     # This comes before the checkout, which stores the job's token, and before the keys.
     - name: Install the CLI
       shell: bash
       run: bash "$GITHUB_ACTION_PATH/install.sh"
     # The CLI needs the whole history to refuse a stale checkout.
-    - uses: actions/checkout@v4
+    - uses: actions/checkout@v6
       with:
         fetch-depth: 0
         persist-credentials: ${{ github.event_name == 'schedule' }}
     - name: Plan
-      if: github.event_name == 'pull_request'
+      if: github.event_name == 'pull_request' || github.event_name == 'merge_group'
       shell: bash
       run: bash "$GITHUB_ACTION_PATH/plan.sh"
       env:
@@ -38,12 +45,15 @@ runs:
         DEFAULT_BRANCH: ${{ github.event.repository.default_branch }}
         PULL_REQUEST: ${{ github.event.number }}
     - name: Apply
-      if: github.event_name == 'push'
+      if: github.event_name == 'push' || github.event_name == 'workflow_dispatch'
       shell: bash
       run: bash "$GITHUB_ACTION_PATH/apply.sh"
       env:
         RINGWALL_ENVIRONMENT: ${{ inputs.environment }}
         ARGUMENTS: ${{ inputs.arguments }}
+        OVERRIDE: ${{ inputs.override }}
+        PUBLIC_SNAPSHOT: ${{ inputs['public-snapshot'] }}
+        GH_TOKEN: ${{ github.token }}
         KEYS: ${{ inputs.keys }}
     - name: Check for drift
       if: github.event_name == 'schedule'
@@ -52,6 +62,7 @@ runs:
       env:
         RINGWALL_ENVIRONMENT: ${{ inputs.environment }}
         ARGUMENTS: ${{ inputs.arguments }}
+        PUBLIC_SNAPSHOT: ${{ inputs['public-snapshot'] }}
         GH_TOKEN: ${{ github.token }}
         KEYS: ${{ inputs.keys }}
     - name: Remove the keys
@@ -59,8 +70,8 @@ runs:
       shell: bash
       run: rm -rf "$RUNNER_TEMP/ringwall/keys"
     # Plans need a current snapshot after a refused apply and during drift too.
-    - if: always() && github.event_name != 'pull_request'
-      uses: actions/upload-artifact@v4
+    - if: always() && inputs.keys != ''
+      uses: actions/upload-artifact@v6
       with:
         name: estate-${{ inputs.environment }}
         path: ${{ runner.temp }}/ringwall/estate.json

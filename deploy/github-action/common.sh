@@ -26,3 +26,14 @@ unpack_keys() {
     fail "The input keys is not a tar.gz file in base64. Store the secret again."
   unset KEYS
 }
+
+# Exports the fleet snapshot, which action.yml uploads if it exists. A scheduled run's event may lack
+# the repository, so this asks the API.
+export_snapshot() {
+  if [[ $PUBLIC_SNAPSHOT == true || $(gh api "repos/$GITHUB_REPOSITORY" --jq .private) == true ]]; then
+    ringwall get workloads --export "$work/estate.json"
+  else
+    echo "::warning::The fleet snapshot was not uploaded, because this repository is public or its visibility is unknown." \
+      "Plans need it. Make the repository private, or set public-snapshot: true to show everybody all addresses and documents."
+  fi
+}

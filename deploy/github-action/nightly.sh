@@ -7,10 +7,30 @@ branch=drift-$RINGWALL_ENVIRONMENT
 title="Keep live changes in $RINGWALL_ENVIRONMENT"
 author='github-actions[bot]'
 
+# Prints the newest commit of the job's branch.
+fetch_branch() {
+  git fetch --quiet origin "refs/heads/$GITHUB_REF_NAME" && git rev-parse FETCH_HEAD
+}
+
 unpack_keys
-ringwall get workloads --export "$work/estate.json"
-status=0
-ringwall plan --check "${arguments[@]}" || status=$?
+export_snapshot
+
+# The event's commit is old if the job has waited, and a merge can be applied during the check.
+# Either would look like drift.
+newest=$(fetch_branch)
+for attempt in 1 2 3; do
+  checked=$newest
+  git switch --quiet --detach --discard-changes "$checked"
+  git clean --quiet --force -d gateways
+  status=0
+  ringwall plan --check "${arguments[@]}" || status=$?
+  ((status != 0)) || break
+  pull_status=0
+  ringwall pull --drift || pull_status=$?
+  newest=$(fetch_branch)
+  [[ $newest != "$checked" ]] || break
+  ((attempt < 3)) || fail "The branch $GITHUB_REF_NAME changed during each check. Run this job again."
+done
 number=$(gh api "$api/pulls?state=open&head=$GITHUB_REPOSITORY_OWNER:$branch" --jq '.[0].number // empty')
 
 if ((status == 0)); then
@@ -20,8 +40,6 @@ if ((status == 0)); then
 fi
 
 body="These changes are live, but not in Git. Merge to keep them."
-pull_status=0
-ringwall pull --drift || pull_status=$?
 case $pull_status in
   0) ;;
   6) body+=" Other live changes conflict with Git and are missing here: see the nightly job's log." ;;
@@ -32,7 +50,6 @@ git add gateways
 if git diff --cached --quiet; then
   fail "The check failed, and there is no live change to propose. See the log above."
 fi
-git switch --quiet --detach
 git -c "user.name=$author" -c "user.email=$author@users.noreply.github.com" commit --quiet -m "$title"
 
 if [[ -z $number ]]; then

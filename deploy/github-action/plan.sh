@@ -12,6 +12,8 @@ post_comment() {
     echo "**ringwall plan failed for $RINGWALL_ENVIRONMENT. Nothing was checked.** See the job's log." >"$comment"
   fi
   tee -a "$GITHUB_STEP_SUMMARY" <"$comment"
+  # A merge queue's run has no pull request.
+  [[ -n $PULL_REQUEST ]] || return 0
   # The token of a fork's pull request is read-only.
   gh api --silent "$api/issues/$PULL_REQUEST/comments" -F "body=@$comment" ||
     echo "::warning::The comment could not be posted. Read it in the job's summary."
@@ -19,7 +21,7 @@ post_comment() {
 trap post_comment EXIT
 
 # Any run can upload an artifact of this name, and a fork's branch or a tag can have the default
-# branch's name. So trust only a push or a scheduled run of a commit on the default branch.
+# branch's name. So trust only a push, a manual or a scheduled run of a commit on the default branch.
 gh api --paginate "$api/actions/artifacts?name=$artifact&per_page=100" --jq '
   .artifacts[] | select(.expired | not) | .created_at as $time | .workflow_run
   | select(.head_repository_id == .repository_id and .head_branch == env.DEFAULT_BRANCH)
@@ -27,7 +29,7 @@ gh api --paginate "$api/actions/artifacts?name=$artifact&per_page=100" --jq '
 while read -r time run commit; do
   git merge-base --is-ancestor "$commit" "$default_ref" 2>/dev/null || continue
   event=$(gh api "$api/actions/runs/$run" --jq .event)
-  [[ $event == push || $event == schedule ]] || continue
+  [[ $event == push || $event == workflow_dispatch || $event == schedule ]] || continue
 
   gh run download "$run" --repo "$GITHUB_REPOSITORY" --name "$artifact" --dir "$work"
   status=0
@@ -43,7 +45,7 @@ target=$(git ls-tree "$default_ref" "targets/$RINGWALL_ENVIRONMENT.yaml")
 if [[ -n $target ]] && git grep -q deploy/github-action "$default_ref" -- .github/workflows; then
   status=1
   reason="This job fails, because the fleet snapshot is missing or has expired."
-  reason+=" Run it again after the next apply or nightly job."
+  reason+=" A manual run of the workflow renews it, in a public repository only with \`public-snapshot\`."
 fi
 ringwall lint repo >"$work/lint" 2>&1 || status=$?
 echo "::warning::Only the files were checked. $reason"

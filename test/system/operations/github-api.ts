@@ -40,6 +40,7 @@ export class GitHubRepository {
   readonly pulls: PullRequest[] = [];
   /** Secrets by environment. */
   readonly secrets: Record<string, Record<string, string>> = {};
+  isPrivate = true;
   /** Requests whose URL matches fail. */
   failing: RegExp | undefined;
 
@@ -95,6 +96,8 @@ export class GitHubRepository {
       workflow_run: { id, repository_id: REPOSITORY_ID, ...run },
     });
     switch (`${method} ${path.replace(/\d+/, "N")}`) {
+      case "GET /repos/acme/policy":
+        return { private: this.isPrivate };
       case "GET actions/artifacts": {
         const named = this.artifacts.filter(({ name }) => name === query.get("name")).reverse();
         const end = Number(query.get("page") ?? 1) * PAGE_SIZE;

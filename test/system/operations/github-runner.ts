@@ -5,6 +5,8 @@ import { delimiter, dirname, join } from "node:path";
 import { runInNewContext } from "node:vm";
 import { parse } from "yaml";
 import { provideCondaProgram } from "../../../scripts/conda-program.ts";
+import { provideNode } from "../../../scripts/node.mjs";
+import { OLDEST_NODE } from "../../../scripts/release/bundles.ts";
 import { cleanEnvironment, MAIN, NODE } from "../../support/cli/command.ts";
 import { ROOT } from "../../support/plane/paths.ts";
 import { type GitHubRepository, REPOSITORY_ID } from "./github-api.ts";
@@ -35,11 +37,15 @@ export interface Job {
 export interface Trigger {
   readonly event: string;
   readonly branch?: string;
+  /** The event's commit. Default: the branch's newest. */
+  readonly commit?: string;
+  /** What a person entered for a manual run. */
+  readonly entered?: Values;
   /** Runs only the jobs of this environment, as if the jobs that they need had passed. */
   readonly only?: string;
   /** Replaces inputs of the action. */
   readonly inputs?: Values;
-  /** Runs the installation. Otherwise the CLI of the other tests stands in for its result. */
+  /** Runs the installation, on the oldest supported Node. Otherwise the CLI of the other tests stands in for its result. */
   readonly install?: boolean;
 }
 
@@ -91,7 +97,8 @@ export class Runner {
 
   /** Runs a workflow's jobs in order. Returns the outcomes of those that ran, by environment. */
   async run(jobs: Record<string, Job>, repository: GitHubRepository, trigger: Trigger) {
-    const event = { number: 7, repository: { default_branch: "main" } };
+    const number = trigger.event === "pull_request" ? 7 : undefined;
+    const event = { number, repository: { default_branch: "main" } };
     const github = { event_name: trigger.event, event, token: "token" };
     const outcomes: Record<string, Outcome> = {};
     const passed = new Set<string>();
@@ -101,7 +108,12 @@ export class Runner {
       const secrets = repository.secrets[job.environment ?? ""] ?? {};
       passed.add(name);
       for (const env of job.strategy?.matrix.env ?? [undefined]) {
-        const given = expand(job.steps[0].with, { github, secrets, matrix: { env } });
+        const given = expand(job.steps[0].with, {
+          github,
+          secrets,
+          matrix: { env },
+          inputs: trigger.entered ?? {},
+        });
         const { environment = "" } = given;
         if (trigger.only !== undefined && trigger.only !== environment) continue;
         const inputs = { keys: "", arguments: "", ...given, ...trigger.inputs };
@@ -119,7 +131,8 @@ export class Runner {
     const context = { ...given, runner: { temp } };
     const action = join(install ? await this.#downloadAction() : ROOT, ACTION);
     writeFileSync(join(this.path, "gh/config.yml"), `http_unix_socket: ${repository.socket}\n`);
-    const variables = this.#variables(action, trigger);
+    const node = install ? await provideNode(ROOT, () => {}, OLDEST_NODE) : NODE;
+    const variables = this.#variables(action, trigger, node);
     const steps: Step[] = parse(readFileSync(join(action, "action.yml"), "utf8")).runs.steps;
     const outcome = { failed: false, said: "" };
     for (const step of steps) {
@@ -135,7 +148,7 @@ export class Runner {
         const program = `#!/bin/sh\nexec '${NODE}' '${MAIN}' "$@"\n`;
         writeFileSync(join(temp, "ringwall-cli/bin/ringwall"), program, { mode: 0o755 });
       } else {
-        const script = step.run ?? checkoutScript(repository, branch, inputs);
+        const script = step.run ?? checkoutScript(repository, trigger, inputs);
         const env = { ...variables, ...expand(step.env, context) };
         const { failed, said } = await shell(script, join(this.path, "workspace"), env);
         outcome.failed ||= failed;
@@ -155,11 +168,11 @@ export class Runner {
     return target;
   }
 
-  #variables(action: string, { event, branch = "main" }: Trigger): NodeJS.ProcessEnv {
+  #variables(action: string, { event, branch = "main" }: Trigger, node: string): NodeJS.ProcessEnv {
     const inherited = cleanEnvironment();
     return {
       ...inherited,
-      PATH: [dirname(NODE), inherited.PATH, dirname(this.#gh)].join(delimiter),
+      PATH: [dirname(node), inherited.PATH, dirname(this.#gh)].join(delimiter),
       HOME: join(this.path, "home"),
       npm_config_userconfig: inherited.npm_config_userconfig ?? join(homedir(), ".npmrc"),
       CI: "true",
@@ -168,6 +181,7 @@ export class Runner {
       GH_TELEMETRY: "false",
       GITHUB_ACTION_PATH: action,
       GITHUB_EVENT_NAME: event,
+      GITHUB_REF: `refs/heads/${branch}`,
       GITHUB_REF_NAME: branch,
       GITHUB_REPOSITORY: "acme/policy",
       GITHUB_REPOSITORY_OWNER: "acme",
@@ -178,7 +192,8 @@ export class Runner {
 }
 
 /** Stands in for actions/checkout, which keeps the workspace if it has the same repository. */
-function checkoutScript({ path }: GitHubRepository, branch: string, inputs: Values): string {
+function checkoutScript({ path }: GitHubRepository, trigger: Trigger, inputs: Values): string {
+  const { branch = "main", commit = `origin/${branch}` } = trigger;
   const depth = inputs["fetch-depth"] === "0" ? "" : "--depth 1";
   const pushUrl = inputs["persist-credentials"] === "false" ? "/no-credentials" : path;
   return `
@@ -187,5 +202,6 @@ function checkoutScript({ path }: GitHubRepository, branch: string, inputs: Valu
     fi
     git config remote.origin.pushurl '${pushUrl}'
     git fetch -q --prune ${depth} origin
+    git update-ref refs/remotes/origin/${branch} ${commit}
     git checkout -qf -B ${branch} origin/${branch}; git clean -qffdx`;
 }

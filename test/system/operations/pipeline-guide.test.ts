@@ -1,4 +1,4 @@
-import { globSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { existsSync, globSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
@@ -7,6 +7,7 @@ import { parse } from "yaml";
 import { cleanEnvironment, MAIN, NODE } from "../../support/cli/command.ts";
 import { askedFiles, commandBlocks } from "../../support/docs/commands.ts";
 import { ControlPlane } from "../../support/plane/control-plane.ts";
+import { recordFlows } from "../../support/plane/recorded-flows.ts";
 import { GitHubRepository, REPOSITORY_ID } from "./github-api.ts";
 import { Runner, shell, type Trigger } from "./github-runner.ts";
 
@@ -144,6 +145,7 @@ describe("the guide's workflow", { timeout: 600_000 }, () => {
     await merge("shop", "first");
     await run("shop", { event: "push", only: "staging", install: true }, { staging: "passes" });
     expect(await planes.staging.must(["history"])).toContain("First");
+    expect(existsSync(join(runner.path, "action/.tools")), "a Node was downloaded").toBe(false);
     expect(await must("find home -type f; git -C workspace status -s", "../runner")).toBe("");
   });
 
@@ -201,6 +203,31 @@ describe("the guide's workflow", { timeout: 600_000 }, () => {
     expect(hub.search.comments.at(-1)).toMatch(/Not checked.*has expired/s);
   });
 
+  it("uploads no snapshot in a public repository, unless an input allows it", async () => {
+    const manual = { event: "workflow_dispatch", only: "prod" };
+    const uploads = async (trigger: Trigger) => {
+      const before = hub.search.artifacts.length;
+      await run("search", trigger, { prod: "passes" });
+      return hub.search.artifacts.length - before;
+    };
+    hub.search.failing = /policy$/;
+    expect(await uploads({ event: "push", only: "prod" })).toBe(0);
+    hub.search.failing = undefined;
+    hub.search.isPrivate = false;
+    expect(await uploads(manual)).toBe(0);
+    expect(await uploads({ event: "schedule", only: "prod" })).toBe(0);
+    expect(await uploads({ ...manual, inputs: { "public-snapshot": "true" } })).toBe(1);
+    hub.search.isPrivate = true;
+  });
+
+  it("plans in a merge queue, with the snapshot of a manual run and without a comment", async () => {
+    const comments = hub.search.comments.length;
+    await run("search", { event: "merge_group", only: "prod" }, { prod: "passes" });
+    const queued = { event: "merge_group", branch: "wide", only: "prod" };
+    expect(await run("search", queued, { prod: "fails" })).toContain("would-open-outside");
+    expect(hub.search.comments).toHaveLength(comments);
+  });
+
   it("cannot open another team's hosts, and does not go on to prod", async () => {
     await propose("search", "grab", "scope: team=search ", "scope: ");
     const said = await run("search", { event: "push", branch: "grab" }, { staging: "fails" });
@@ -213,6 +240,12 @@ describe("the guide's workflow", { timeout: 600_000 }, () => {
     const inputs = { arguments: `--message "two $(words) *"` };
     await run("shop", { event: "push", inputs }, { staging: "passes", prod: "passes" });
     expect(await planes.prod.must(["history"])).toContain("two $(words) *");
+  });
+
+  it("does not take a merge for drift in a nightly job that started before it", async () => {
+    const late = { event: "schedule", only: "prod", commit: hub.shop.commitOf("main^") };
+    await run("shop", late, { prod: "passes" });
+    expect(hub.shop.pulls).toEqual([]);
   });
 
   it("fails every night while there is drift, and keeps one pull request current", async () => {
@@ -262,4 +295,48 @@ describe("the guide's workflow", { timeout: 600_000 }, () => {
     expect(changed).toContain("api-2");
     expect(changed).not.toContain("api-1");
   });
+});
+
+it("a manual run with a reason applies one merge that the guard has refused", {
+  timeout: 600_000,
+}, async () => {
+  await using plane = await ControlPlane.start();
+  await plane.operator.report({ id: "web-1", labels: { role: "web" }, addresses: ["10.30.0.1"] });
+  await plane.operator.report({ id: "db-1", labels: { role: "db" }, addresses: ["10.30.0.2"] });
+  await plane.ready();
+  await recordFlows(plane.bus);
+  const repository = await new GitHubRepository(join(home, "guarded.git")).start();
+  hub.guarded = repository;
+  const variables = { KEYS: plane.nats.keysOf(""), RINGWALL_NATS_URL: plane.nats.url };
+  const RINGWALL_KEYS = await must(
+    `ringwall operator add ci --role operator --keys "$KEYS" --out ci >/dev/null 2>&1
+    tar -cz -C ci . | base64; rm -r ci`,
+    "",
+    variables,
+  );
+  repository.secrets.prod = { RINGWALL_KEYS };
+  const ruleset =
+    "kind: Ruleset\nname: db\nscope: role=db\nrules: [{peers: [role=web], ports: [5432]}]\n";
+  await plane.must(["apply", "-f", "-", "--no-wait"], ruleset);
+  await plane.must(["mode", "db-1", "enforced", "--no-wait"]);
+  await plane.must(["pull", "--repo", join(home, "guarded"), "--env", "prod", "--gateway", "site"]);
+  edit("guarded", "5432", "5433");
+  await must(
+    `git init -q -b main; git add -A; git commit -qm Move; git push -q ${repository.path} main main:other`,
+    "guarded",
+  );
+  // The hosts have no agents.
+  const job = { only: "prod", inputs: { arguments: "--no-wait --allow-drift first" } };
+  const refused = await run("guarded", { ...job, event: "push" }, { prod: "fails" });
+  expect(refused).toMatch(/web-1.*db-1.*5432.*run the workflow manually/s);
+
+  const entered = { override: `--it's "moved" $(touch x); *` };
+  const standing = await run("guarded", { ...job, event: "push", entered }, { prod: "fails" });
+  expect(standing).toContain("Only a manual run");
+  const manual = { ...job, event: "workflow_dispatch", entered };
+  const elsewhere = await run("guarded", { ...manual, branch: "other" }, { prod: "fails" });
+  expect(elsewhere).toContain("start it on main");
+  await run("guarded", manual, { prod: "passes" });
+  const { commits } = JSON.parse(await plane.must(["history", "--json"]));
+  expect(commits[0].override).toBe(entered.override);
 });

@@ -55,7 +55,10 @@ rules:
     peers: [{ workloads: role=web }]
     services: [postgres]
 `;
-    const outcome = await this.ringwall(["apply", "-f", "-", "--wait=60"], document);
+    const outcome = await this.ringwall(
+      ["apply", "-f", "-", "--wait=60", "--override=a test"],
+      document,
+    );
     if (outcome.code !== 0) throw new Error(`apply ended with ${outcome.code}: ${words(outcome)}`);
   }
 }

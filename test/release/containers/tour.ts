@@ -11,9 +11,8 @@ import type { Workstation } from "./workstation.ts";
 
 export const SYNCED_MS = 60_000;
 
-/** The outcomes under the example's rules. */
+/** The outcomes under the example's rules. A call to db-1's port 5432 would make the guard refuse the tour's change. */
 const CONNECTIONS: readonly Connection[] = [
-  ["api-1", "db-1", 5432, "open"],
   ["web-1", "api-1", 8080, "open"],
   ["web-1", "api.shop.ringwall.internal", 8080, "open"],
   ["bastion-1", "db-1", 22, "open"],

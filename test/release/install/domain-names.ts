@@ -40,7 +40,7 @@ export function testDomainNames(site: () => Site): void {
   it("a host without a resolver is DEGRADED, but confirms its policy and a quarantine", {
     tags: "core",
   }, async () => {
-    await server.run(`echo '${RULESET}' | ringwall apply -f - --wait`);
+    await server.run(`echo '${RULESET}' | ringwall apply -f - --override probes --wait`);
     await server.waitFor(`${STATE} | grep 'names not learned: no resolver'`);
     expect(await doctor()).toMatch(/✗ domain names +not learned: no resolver/);
     expect(await host.run("ringwall agent status")).toMatch(

@@ -108,7 +108,7 @@ export function testGuests(site: () => Site): void {
       ringwall workload admit plain --host web-1 role=client
       echo '${RULESET}' | ringwall apply -f -`);
     await server.waitFor("ringwall get workloads plain --json | grep -F 10.40.0.4");
-    await server.run(`for guest in routed bridged; do ringwall mode $guest enforced --wait; done
+    await server.run(`for guest in routed bridged; do ringwall mode $guest enforced --override probes --wait; done
       ringwall quarantine suspect --wait`);
     await expectCalls(ALLOWED, DENIED);
   });

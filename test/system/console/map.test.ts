@@ -129,7 +129,7 @@ describe.skipIf(NO_BROWSER !== "")("the map", () => {
       ["web", "used"],
       ["cart", "denied"],
     ]) {
-      await shop.dev.read("label", "batch-1", `role=${role}`, "--wait");
+      await shop.dev.read("label", "batch-1", `role=${role}`, "--wait", "--override=a new job");
       const { groups } = await shop.dev.read("flows", "role=api", "--group-by", "role");
       expect(groups.filter(({ callers }) => callers[0] === "batch")).toEqual([]);
       const callersOf = async (peer) =>

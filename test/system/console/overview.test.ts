@@ -69,7 +69,15 @@ describe.skipIf(NO_BROWSER !== "")("the Overview screen with sample traffic", ()
       const command = await row.locator(".command").getAttribute("data-command");
       const [, selector = "", count = ""] =
         /mode '(.+)' enforced --expect (\d+)/.exec(command ?? "") ?? [];
-      const args = ["mode", selector, "enforced", "--expect", count, "--dry-run"];
+      const args = [
+        "mode",
+        selector,
+        "enforced",
+        "--expect",
+        count,
+        "--dry-run",
+        "--override=a preview",
+      ];
       expect(await shop.dev.read(...args)).toMatchObject({ seen: { verdict } });
     }
   });

@@ -122,7 +122,7 @@ describe("the shop example", () => {
     });
     await using watch = await WatchProcess.start(dev);
 
-    const label = ["label", "batch-1", "role=web", "--wait=60"];
+    const label = ["label", "batch-1", "role=web", "--wait=60", "--override=a new job"];
     expect(await dev.read(...label)).toMatchObject({
       changed: [expect.stringContaining("batch-1")],
     });
@@ -230,7 +230,7 @@ describe("the shop example", () => {
     expect(dev.workloads).toHaveLength(Object.keys(before).length);
     expectVersionsKept(before, versionsOf(dev.workloads));
     await using watch = await WatchProcess.start(dev);
-    await dev.read("label", "batch-1", "role=batch", "--wait=60");
+    await dev.read("label", "batch-1", "role=batch", "--wait=60", "--override=its old job");
     await eventually(
       "the next change is rendered",
       () => watch.steps("api-1").length > 0,

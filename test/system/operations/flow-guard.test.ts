@@ -22,10 +22,8 @@ async function start(separate: true | typeof DELIVERY_SERVICES = true, environme
 
 /** Runs a command that must commit, and returns its warnings. The agents here filter nothing. */
 async function commit(plane: ControlPlane, args: readonly string[], stdin?: string) {
-  return (await plane.succeed([...args, ...NO_WAIT], stdin)).stderr;
+  return (await plane.succeed([...args, "--no-wait"], stdin)).stderr;
 }
-
-const NO_WAIT: string[] = [];
 
 describe("the flow guard with default settings", () => {
   it("refuses to cut a recorded flow without --override, but lets a quarantine pass", async () => {

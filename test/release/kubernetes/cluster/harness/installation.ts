@@ -46,6 +46,8 @@ export function runWithSuiteValues(block: string, ...more: readonly string[]): P
   const values = [
     `profile=${profile}`,
     "startupTaint=ringwall.io/agent-not-ready",
+    // The tests probe ports and then close them.
+    "controlPlane.env.RINGWALL_GUARD=off",
     ...(CONTROLS_MACHINES ? [`agent.dns.resolvers={auto,${RESOLVER_SERVICE}}`] : []),
     // On an overlay, the tests need a node that reaches all of the control plane through its tunnel.
     ...(process.env.RINGWALL_CLUSTER_CNI === "flannel"

@@ -1,9 +1,13 @@
-import { existsSync } from "node:fs";
+import { existsSync, readdirSync } from "node:fs";
 import { readdir, readFile } from "node:fs/promises";
 import { join } from "node:path";
 import type { Address } from "@ringwall/text-formats";
 import { parseRouteAddress } from "./address.ts";
-import { NATS_UNIT_FILE } from "./units.ts";
+import { ignoreServerSecrets } from "./server-folder.ts";
+import { ENVIRONMENT_FILE, NATS_UNIT_FILE } from "./units.ts";
+
+/** Holds the folders of replaced servers. */
+export const RETIRED_FOLDER = "replaced";
 
 /** The folder of a cluster's server, and what its nats.conf says about the cluster. */
 export interface ClusterFolder {
@@ -12,6 +16,25 @@ export interface ClusterFolder {
   readonly address: Address;
   readonly peers: readonly Address[];
   readonly hasUnits: boolean;
+}
+
+/**
+ * Makes Git ignore the secrets of the servers' folders that an older release has written: the
+ * directory itself, its subfolders, and the folders of replaced servers.
+ */
+export function ignoreServerFolders(directory: string): void {
+  const inside = (parent: string) =>
+    existsSync(parent) ? readdirSync(parent).map((name) => join(parent, name)) : [];
+  for (const folder of [
+    directory,
+    ...inside(directory),
+    ...inside(join(directory, RETIRED_FOLDER)),
+  ]) {
+    const isServer = ["nats.conf", ENVIRONMENT_FILE, "keys"].every((name) =>
+      existsSync(join(folder, name)),
+    );
+    if (isServer) ignoreServerSecrets(folder);
+  }
 }
 
 /** Reads the servers' folders in a directory. Skips hidden folders and all other entries. */

@@ -1,5 +1,5 @@
 export { natsUrl, parseAddress, parseCluster, portOf, serverName } from "./address.ts";
-export { readClusterFolders } from "./cluster-folders.ts";
+export { ignoreServerFolders, readClusterFolders } from "./cluster-folders.ts";
 export { readConsoleSetup } from "./console-setup.ts";
 export { folderOf, type Installation, requireEmpty, writeInstallation } from "./installation.ts";
 export { readControlAccount } from "./migrate/control-account.ts";

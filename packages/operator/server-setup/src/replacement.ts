@@ -6,7 +6,12 @@ import { OperatorError } from "@ringwall/basics";
 import { contextFile, initKeys, type Root, readContextFiles } from "@ringwall/keys";
 import type { Address } from "@ringwall/text-formats";
 import { natsUrl, parseCluster, routeAddress, serverName } from "./address.ts";
-import { type ClusterFolder, readClusterFolders } from "./cluster-folders.ts";
+import {
+  type ClusterFolder,
+  ignoreServerFolders,
+  RETIRED_FOLDER,
+  readClusterFolders,
+} from "./cluster-folders.ts";
 import { copyConsole, copyServerKeys, writeError } from "./installation.ts";
 import { type Server, writeServerFolder } from "./server-folder.ts";
 import {
@@ -16,9 +21,6 @@ import {
   type SingleServer,
 } from "./single-server.ts";
 import { CONSOLE_ENVIRONMENT_FILE, ENVIRONMENT_FILE } from "./units.ts";
-
-/** Holds the folders of replaced servers. */
-const RETIRED_FOLDER = "replaced";
 
 /** One server of a cluster. */
 export interface Member {
@@ -118,6 +120,7 @@ export async function writeReplacement(
       nowMs: Date.now(),
       routeHosts: [...new Set([next, ...survivors].map(({ address }) => address.host))],
     });
+    ignoreServerFolders(directory);
     const before = await readClusterFolders(directory);
     const folderAt = ({ address }: Member) =>
       before.find((each) => isSame(each.address, address))?.folder;

@@ -1,13 +1,19 @@
 import { chmod, copyFile, mkdir, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { INSTALLATION_ROOT } from "@ringwall/installation";
-import { formatServerConfig } from "@ringwall/keys";
+import { formatServerConfig, ignoreInGit } from "@ringwall/keys";
 import { type Address, hostPort } from "@ringwall/text-formats";
 import { loopbackOf, natsUrl, type PortName, portOf, routeAddress } from "./address.ts";
 import type { ConsoleSetup } from "./console-setup.ts";
 import { formatWatchdog, WATCHDOG_FILE } from "./nats-watchdog.ts";
 import { isVisibleToServices, type ServiceProgram } from "./service-access.ts";
-import { CONSOLE_ENVIRONMENT_FILE, ENVIRONMENT_FILE, formatUnits, SYSTEM_STORE } from "./units.ts";
+import {
+  CONSOLE_ENVIRONMENT_FILE,
+  CONSOLE_FOLDER,
+  ENVIRONMENT_FILE,
+  formatUnits,
+  SYSTEM_STORE,
+} from "./units.ts";
 
 /** Where a server's folder holds its copy of nats-server. */
 export const NATS_COPY = "bin/nats-server";
@@ -49,6 +55,11 @@ export function needsNatsCopy({ natsServer, peers }: Server): boolean {
   return peers.length > 0 && !natsServer.startsWith(INSTALLATION_ROOT);
 }
 
+/** Makes Git ignore the parts of a server's folder that can hold secrets, and all of a new folder. */
+export function ignoreServerSecrets(folder: string): void {
+  ignoreInGit(folder, ["keys", "data", CONSOLE_FOLDER, ENVIRONMENT_FILE, CONSOLE_ENVIRONMENT_FILE]);
+}
+
 /** Writes everything but the keys into a server's folder. */
 export async function writeServerFolder(folder: string, server: Server): Promise<void> {
   const { systemd } = server;
@@ -73,6 +84,7 @@ export async function writeServerFolder(folder: string, server: Server): Promise
     }),
     ...units,
   };
+  ignoreServerSecrets(folder);
   // Explicit modes: the services must reach these files whatever the caller's umask is.
   await chmod(folder, 0o755);
   for (const [name, text] of Object.entries(files)) {

@@ -42,6 +42,7 @@ export {
   writeAccounts,
   writeKeys,
 } from "./folders.ts";
+export { ignoreInGit, ignoreLoginsInGit } from "./git-ignore.ts";
 export { formatJoinToken, type JoinToken, parseJoinToken } from "./join-token.ts";
 export { readKnownServers, rememberServers } from "./known-servers.ts";
 export {

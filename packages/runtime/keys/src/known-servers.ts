@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 import type { Context } from "./context.ts";
-import { writeSecret } from "./secret-file.ts";
+import { writePrivateFile } from "./secret-file.ts";
 
 /** The file of a keys folder that lists the servers which the context's cluster has announced. */
 export const SERVERS_FILE = "servers.json";
@@ -34,7 +34,9 @@ export async function rememberServers(place: Place, announced: readonly string[]
   const newest = announced.toSorted().slice(0, MAX_SERVERS);
   if (serversFile === undefined || newest.every((server) => known.includes(server))) return;
   const servers = [...new Set([...newest, ...known])].slice(0, MAX_SERVERS);
-  await writeSecret(serversFile, `${JSON.stringify({ url, servers })}\n`).catch(() => undefined);
+  await writePrivateFile(serversFile, `${JSON.stringify({ url, servers })}\n`).catch(
+    () => undefined,
+  );
 }
 
 function isAddress(value: unknown): boolean {

@@ -1,10 +1,18 @@
 import { lstat, open, rename, rm } from "node:fs/promises";
+import { basename, dirname } from "node:path";
+import { ignoreInGit } from "./git-ignore.ts";
+
+/** Writes a file of a keys folder as `writePrivateFile` does, after making Git ignore it. */
+export async function writeSecret(path: string, text: string): Promise<void> {
+  ignoreInGit(dirname(path), [basename(path)]);
+  await writePrivateFile(path, text);
+}
 
 /**
  * Atomically writes a file that only its owner can read. A file that root replaces keeps its owner, so
  * the service that used the old secret can read the new one.
  */
-export async function writeSecret(path: string, text: string): Promise<void> {
+export async function writePrivateFile(path: string, text: string): Promise<void> {
   const temporary = `${path}.tmp`;
   const replaced = process.getuid?.() === 0 ? await lstat(path).catch(() => undefined) : undefined;
   // Always a new file: a leftover could have another mode, or be a link to a file that is not ours.

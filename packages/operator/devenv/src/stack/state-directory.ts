@@ -1,7 +1,8 @@
-import { mkdir, readdir, rm, writeFile } from "node:fs/promises";
+import { mkdir, readdir, rm } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { messageOf, OperatorError, systemCode } from "@ringwall/basics";
 import { acquireLock, LockHeldError, type Unlock } from "@ringwall/files";
+import { ignoreInGit } from "@ringwall/keys";
 
 /** Where one development control plane keeps its state. */
 export interface StateDirectory extends AsyncDisposable {
@@ -35,7 +36,7 @@ export async function openStateDirectory(path: string, fresh: boolean): Promise<
   try {
     await mkdir(root, { recursive: true });
     // The directory holds private keys, and by default lies inside the user's repo.
-    await writeFile(join(root, ".gitignore"), "*\n");
+    ignoreInGit(root, ["keys", "nats", "agents", "agents.json", "log", LOCK]);
     unlock = await lock(root);
     if (fresh) {
       // The version-keeper would take an empty store for a lost one, and repeat its quarantines.

@@ -69,6 +69,6 @@ describe("joining a host", { timeout: 60_000 }, () => {
     const login = await attempt(50_000);
     expect(keys.length).toBeGreaterThan(1);
     expect(new Set(keys)).toEqual(new Set([login.key.publicKey]));
-    expect(await readdir(folder)).toEqual([]);
+    expect(await readdir(folder)).toEqual([".gitignore"]);
   });
 });

@@ -1,7 +1,8 @@
-import { join } from "node:path";
+import { basename, join, resolve } from "node:path";
 import { count } from "@ringwall/client";
 import {
   contextFile,
+  ignoreLoginsInGit,
   initKeys,
   kubernetesSecrets,
   type RoleName,
@@ -10,6 +11,7 @@ import {
   withRotatedKey,
   writeKeys,
 } from "@ringwall/keys";
+import { ignoreServerFolders } from "@ringwall/server-setup";
 import { Argument, Command, Option } from "commander";
 import { distributeAccounts } from "../../connection/distribute-accounts.ts";
 import { withKeyErrors } from "../../input/key-errors.ts";
@@ -96,6 +98,9 @@ async function init(
   const { out, globals } = session;
   const url = options.url ?? DEFAULT_URL;
   const root = await initKeys(directory, { prefix: globals.prefix, url, nowMs: Date.now() });
+  ignoreLoginsInGit(directory);
+  // `server init` names its keys directory `keys`, and puts the servers' folders beside it.
+  if (basename(resolve(directory)) === "keys") ignoreServerFolders(resolve(directory, ".."));
   if (options.format === "kubernetes") {
     const secrets = await kubernetesSecrets(directory, root);
     out.result(secrets, () => verbatim(JSON.stringify(secrets, null, 2)));

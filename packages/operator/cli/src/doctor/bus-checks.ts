@@ -1,11 +1,10 @@
-import { messageOf } from "@ringwall/basics";
+import { count, messageOf } from "@ringwall/basics";
 import {
   type Bus,
   diffTopology,
   type Inspection,
-  isClustered,
-  isStreamNotFound,
   syncWarning,
+  type TopologyChange,
 } from "@ringwall/bus/client";
 import { STREAMS } from "@ringwall/streams";
 import { hasQuorum, type StoreStatus } from "@ringwall/wire";
@@ -97,35 +96,24 @@ async function checkDurability({ url, reports }: Monitoring): Promise<Check> {
 async function checkStreams(bus: Bus): Promise<readonly Check[]> {
   const subject = "streams";
   try {
-    const replicas = await replicasOf(bus);
-    const changes = await diffTopology(bus, { replicas });
+    const changes = await diffTopology(bus);
+    const todo = "run `ringwall topology apply`";
     const missing = changes.flatMap((change) => (change.kind === "create" ? [change.stream] : []));
-    const different = changes.flatMap((change) =>
-      change.kind === "update" ? [`${change.stream} ${change.setting}`] : [],
-    );
-    if (missing.length > 0) {
-      const todo = `ringwall topology apply${replicas === 1 ? "" : ` --replicas ${replicas}`}`;
-      return [fail(subject, `missing: ${missing.join(", ")}`, todo)];
-    }
-    const copies = replicas === 1 ? "1 replica" : `${replicas} replicas`;
-    return [
-      different.length === 0
-        ? ok(subject, `${STREAMS.length} streams and buckets, ${copies}`)
-        : warn(subject, different.join(", "), `ringwall topology diff --replicas ${replicas}`),
-    ];
+    if (missing.length > 0) return [fail(subject, `missing: ${missing.join(", ")}`, todo)];
+    const different = changes.flatMap(describeDifference);
+    if (different.length > 0) return [warn(subject, different.join(", "), todo)];
+    const { config } = await bus.jsm.streams.info(bus.names.stream("CONFIG"));
+    const copies = count(config.num_replicas, "replica");
+    return [ok(subject, `${STREAMS.length} streams and buckets, ${copies}`)];
   } catch (error) {
     const found = `could not be checked: ${messageOf(error)}`;
     return [fail(subject, found, "`ringwall status` shows whether NATS is reachable")];
   }
 }
 
-/** Returns the CONFIG stream's replica count, which is assumed to be the intended one. */
-async function replicasOf(bus: Bus): Promise<number> {
-  try {
-    const info = await bus.jsm.streams.info(bus.names.stream("CONFIG"));
-    return info.config.num_replicas;
-  } catch (error) {
-    if (!isStreamNotFound(error)) throw error;
-    return isClustered(bus.nc) ? 3 : 1;
-  }
+function describeDifference(change: TopologyChange): string[] {
+  if (change.kind === "refill") return [`${change.stream} is not refilled`];
+  // The check of the quorum reports too few replicas.
+  if (change.kind !== "update" || change.setting === "num_replicas" || change.recreates) return [];
+  return [`${change.stream} ${change.setting}`];
 }

@@ -25,6 +25,8 @@ export interface TestProvider extends AsyncDisposable {
   readonly issuer: string;
   /** Returns the number of requests to the token endpoint so far. */
   tokenRequests(): number;
+  /** Changes an account's groups. Undefined restores its usual ones. */
+  setGroups(account: string, groups: readonly string[] | undefined): void;
 }
 
 /** Options of `startProvider`. */
@@ -52,6 +54,7 @@ export async function startProvider(
   const issuer = `${site}:${(server.address() as AddressInfo).port}`;
   const { privateKey } = generateKeyPairSync("rsa", { modulusLength: 2048 });
   const redirect_uris = consoles.map((url) => new URL("/auth/callback", url).href);
+  const changedGroups = new Map<string, readonly string[] | undefined>();
   const provider = new Provider(issuer, {
     clients: [
       {
@@ -77,7 +80,7 @@ export async function startProvider(
         sub,
         email: `${sub}@example.com`,
         hd: "example.com",
-        groups: GROUPS[sub],
+        groups: changedGroups.get(sub) ?? GROUPS[sub],
         ...claims,
         ...(sub === "overage" && {
           _claim_names: { groups: "src1" },
@@ -120,6 +123,7 @@ export async function startProvider(
   return {
     issuer,
     tokenRequests: () => tokenRequests,
+    setGroups: (account, groups) => void changedGroups.set(account, groups),
     async [Symbol.asyncDispose]() {
       server.close().closeAllConnections();
       await once(server, "close");

@@ -49,7 +49,7 @@ it("discovery, the token, the keys and UserInfo all go through HTTPS_PROXY", asy
   using proxy = new ConnectProxy();
   const HTTPS_PROXY = `http://me:p%40ss@${await proxy.listen()}`;
   const provider = await discover(server.issuer, { HTTPS_PROXY });
-  const { url, pending } = await provider.begin(CALLBACK, "", false);
+  const { url, pending } = await provider.begin(CALLBACK, "");
   url.hostname = "127.0.0.1";
   const identity = await provider.finish(await authorize(url, "viewer"), pending);
   expect(identity.groups).toEqual(["staff"]);

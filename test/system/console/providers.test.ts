@@ -21,7 +21,7 @@ async function start(options: ProviderOptions, secret = CLIENT_SECRET, groupsCla
   const provider = await IdentityProvider.discover(settings, secret, {});
   /** Returns the identity, or the failure as it is logged. `changes` edits the callback's query. */
   const signIn = async (account = "viewer", changes: Record<string, string> = {}) => {
-    const { url, pending } = await provider.begin(CALLBACK, "", false);
+    const { url, pending } = await provider.begin(CALLBACK, "");
     const callback = await authorize(url, account);
     for (const [name, value] of Object.entries(changes)) callback.searchParams.set(name, value);
     return provider.finish(callback, pending).catch(describeFailure);

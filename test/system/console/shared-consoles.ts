@@ -18,7 +18,12 @@ import {
   createAuthority,
   createServerCertificate,
 } from "../../../packages/runtime/keys/src/certificate.ts";
-import { CLIENT_ID, CLIENT_SECRET, startProvider } from "../../support/browser/test-provider.ts";
+import {
+  CLIENT_ID,
+  CLIENT_SECRET,
+  startProvider,
+  type TestProvider,
+} from "../../support/browser/test-provider.ts";
 import { installBlock, loopbackAddress, ServerShell } from "../e2e/server-shell.ts";
 
 const START_MS = 120_000;
@@ -26,8 +31,8 @@ const VALIDITY = { nowMs: Date.now(), days: 1 };
 const AUTHORITY = createAuthority("test", VALIDITY);
 const CERTIFICATE = createServerCertificate(AUTHORITY, ["127.0.0.1"], VALIDITY);
 
-/** The session lifetime of the proxied console. No other timer has this delay. */
-export const LIFETIME_MS = 123 * 3_600_000;
+/** The default session lifetime. No other timer has this delay. */
+export const LIFETIME_MS = 15 * 60_000;
 
 /** Two shared consoles of one control plane, each with its own identity provider. */
 export interface SharedConsoles extends AsyncDisposable {
@@ -36,6 +41,8 @@ export interface SharedConsoles extends AsyncDisposable {
   readonly installed: string;
   /** URL of a console in this process, with an admin's keys and behind a TLS proxy. */
   readonly proxied: string;
+  /** The identity provider of the proxied console. */
+  readonly provider: TestProvider;
   /** The paths of the console's static files. */
   readonly paths: readonly string[];
 }
@@ -105,7 +112,6 @@ export async function startSharedConsoles(): Promise<SharedConsoles> {
     oidcClientId: CLIENT_ID,
     viewerGroups: "staff",
     observerGroups: "Network Security",
-    sessionLifetime: `${LIFETIME_MS / 3_600_000}h`,
   };
   const settings = readSharedSettings(options, { host: "127.0.0.1", port: backendPort });
   if (settings === undefined) throw new Error("these are not the settings of a shared console");
@@ -143,7 +149,14 @@ export async function startSharedConsoles(): Promise<SharedConsoles> {
   );
   const all = stack.move();
   const paths = [...pages.keys()];
-  return { shell, installed, proxied, paths, [Symbol.asyncDispose]: () => all.disposeAsync() };
+  return {
+    shell,
+    installed,
+    proxied,
+    provider: second,
+    paths,
+    [Symbol.asyncDispose]: () => all.disposeAsync(),
+  };
 }
 
 async function startProxy(port: number, backendPort: number): Promise<() => void> {

@@ -5,7 +5,7 @@ import { findOperations } from "@ringwall/keys";
 import { CALLS, ConsoleFrameSchema, PageCallKind, PageFrameSchema } from "@ringwall/wire";
 import axe from "axe-core";
 import type { Browser, Page } from "playwright-core";
-import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from "vitest";
+import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished, vi } from "vitest";
 import { launchBrowser, NO_BROWSER } from "../../support/browser/browser.ts";
 import { CLIENT_SECRET, signIn } from "../../support/browser/test-provider.ts";
 import { LIFETIME_MS, type SharedConsoles, send, startSharedConsoles } from "./shared-consoles.ts";
@@ -32,6 +32,35 @@ async function openAs(account: string, url: string): Promise<Page> {
   await signIn(page, account);
   await page.locator(".account").waitFor();
   return page;
+}
+
+/** Opens another tab of the same browser. */
+async function openTab(page: Page, path: string): Promise<Page> {
+  const [tab] = await Promise.all([
+    page.waitForEvent("popup"),
+    page.evaluate("void open('/auth/signed-out')"),
+  ]);
+  await tab.goto(new URL(path, page.url()).href);
+  return tab;
+}
+
+/** Returns a function that expires the one session that the proxied console has started since. */
+function watchSessions(): () => void {
+  const timers = vi.spyOn(globalThis, "setTimeout");
+  return () => {
+    const expiries = timers.mock.calls.filter(([, delay]) => delay === LIFETIME_MS);
+    expect(expiries).toHaveLength(1);
+    timers.mockClear();
+    expiries[0]?.[0]();
+  };
+}
+
+/** Resolves when the tab's next socket has received something, and the console shows. */
+async function reconnected(tab: Page): Promise<void> {
+  await new Promise((resolve) =>
+    tab.on("websocket", (socket) => socket.on("framereceived", resolve)),
+  );
+  await tab.locator(".account").waitFor();
 }
 
 async function cookieOf(page: Page): Promise<string> {
@@ -117,9 +146,13 @@ describe.skipIf(NO_BROWSER !== "")("the shared console", () => {
     expect(await outcomes(page, ["flow.list"], PageCallKind.ONE)).toEqual({
       "flow.list": "answered",
     });
-    expect(await page.context().cookies(installed)).toMatchObject([
-      { name: expect.stringMatching(/^__Host-/), secure: true, httpOnly: true, sameSite: "Lax" },
-    ]);
+    const guarded = {
+      name: expect.stringMatching(/^__Host-/),
+      secure: true,
+      httpOnly: true,
+      sameSite: "Lax",
+    };
+    expect(await page.context().cookies(installed)).toMatchObject([guarded, guarded]);
     const cookie = await cookieOf(page);
     const [other] = await Promise.all([
       page.waitForEvent("popup"),
@@ -159,27 +192,75 @@ describe.skipIf(NO_BROWSER !== "")("the shared console", () => {
 
   it("ends open sockets and streams when the session expires", async () => {
     const { proxied } = consoles;
-    const timers = vi.spyOn(globalThis, "setTimeout");
+    const expire = watchSessions();
     const page = await openAs("observer", `${proxied}/?view=changes`);
     const cookie = await cookieOf(page);
     // Unlike the console's page, this one neither reloads nor closes its socket.
-    const [other] = await Promise.all([
-      page.waitForEvent("popup"),
-      page.evaluate("void open('/auth/signed-out')"),
-    ]);
-    await other.goto(`${proxied}/other`);
+    const other = await openTab(page, "/other");
     expect(await outcomes(other, ["workload.watch"], PageCallKind.FOLLOW)).toEqual({
       "workload.watch": "answered",
     });
-    const expiries = timers.mock.calls.filter(([, delay]) => delay === LIFETIME_MS);
-    expect(expiries).toHaveLength(1);
-    expiries[0]?.[0]();
+    // The provider's session has ended too, so the user must log in.
+    await page.context().clearCookies({ domain: "localhost" });
+    expire();
     await expect.poll(() => other.evaluate("window.closeCode")).toBe(1008);
     await heading(page, "Your session has expired");
     await expectNoData(proxied, cookie);
-    await page.getByRole("link", { name: "Sign in" }).click();
+    await signIn(page, "observer");
     await page.locator(".account").waitFor();
     expect(page.url()).toBe(`${proxied}/?view=changes`);
+  });
+
+  it("signs every open tab in again silently, at its view and scroll position", async () => {
+    const { proxied } = consoles;
+    const expire = watchSessions();
+    const page = await openAs("observer", `${proxied}/?view=changes`);
+    const tabs = [
+      page,
+      await openTab(page, "/?view=ask"),
+      await openTab(page, "/?view=workloads&filter=x"),
+    ];
+    for (const tab of tabs) await tab.locator(".account").waitFor();
+    const urls = tabs.map((tab) => tab.url());
+    await page.setViewportSize({ width: 600, height: 120 });
+    await expect.poll(() => page.evaluate("scrollTo(0, 60), scrollY")).toBe(60);
+    for (let round = 0; round < 3; round += 1) {
+      const cookie = await cookieOf(page);
+      const renewed = tabs.map(reconnected);
+      expire();
+      await Promise.all(renewed);
+      expect(tabs.map((tab) => tab.url())).toEqual(urls);
+      await expect.poll(() => page.evaluate("scrollY")).toBe(60);
+      await expectNoData(proxied, cookie);
+    }
+    await page.getByRole("button", { name: "Sign out" }).press("Enter");
+    for (const tab of tabs.slice(1)) await tab.getByRole("link", { name: "Sign in" }).waitFor();
+  });
+
+  it("empties a hidden tab when the session expires, and signs in when it is shown", async () => {
+    const expire = watchSessions();
+    const page = await openAs("observer", `${consoles.proxied}/?view=changes`);
+    // A headless browser hides no tab.
+    await page.evaluate('void Object.defineProperty(document, "hidden", { value: true })');
+    expire();
+    await expect.poll(() => page.evaluate("document.body.childElementCount")).toBe(0);
+    await page.evaluate('void document.dispatchEvent(new Event("visibilitychange"))');
+    await heading(page, "Changes");
+  });
+
+  it("lowers the role of a user, and then shuts them out, when their session expires", async () => {
+    const { proxied, provider } = consoles;
+    onTestFinished(() => provider.setGroups("observer", undefined));
+    const expire = watchSessions();
+    const page = await openAs("observer", proxied);
+    provider.setGroups("observer", ["staff"]);
+    expire();
+    await page.locator(".account").getByText("viewer", { exact: true }).waitFor();
+    const cookie = await cookieOf(page);
+    provider.setGroups("observer", ["sales"]);
+    expire();
+    await heading(page, "You do not have access");
+    for (const each of [cookie, await cookieOf(page)]) await expectNoData(proxied, each);
   });
 
   for (const role of ["viewer", "observer"]) {

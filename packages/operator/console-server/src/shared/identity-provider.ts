@@ -12,10 +12,19 @@ import type { OidcSettings } from "./settings.ts";
 export interface Identity {
   readonly subject: string;
   readonly name: string;
+  /** The name by which the provider can choose this account among several of one browser. */
+  readonly loginHint: string | undefined;
   /** Undefined if the provider sent no groups claim. */
   readonly groups: readonly string[] | undefined;
   /** Without a groups claim: the likely reason, and what to do. */
   readonly groupsProblem?: string;
+}
+
+/** Whether the provider asks for a login: see OpenID Connect Core 1.0, section 3.1.2.1. */
+export interface Prompt {
+  /** `login` asks even a signed-in user, and `none` fails instead of asking. Default: only if needed. */
+  readonly prompt?: "login" | "none";
+  readonly login_hint?: string;
 }
 
 const TIMEOUT_S = 15;
@@ -60,11 +69,11 @@ export class IdentityProvider {
     }
   }
 
-  /** Returns where to send the browser. `forceLogin` asks even a signed-in user for an account. */
+  /** Returns where to send the browser. */
   async begin(
     redirectUri: URL,
     search: string,
-    forceLogin: boolean,
+    prompt: Prompt = {},
   ): Promise<{ readonly url: URL; readonly pending: PendingSignIn }> {
     const [state, nonce] = [oidc.randomState(), oidc.randomNonce()];
     const codeVerifier = oidc.randomPKCECodeVerifier();
@@ -75,9 +84,10 @@ export class IdentityProvider {
       nonce,
       code_challenge: await oidc.calculatePKCECodeChallenge(codeVerifier),
       code_challenge_method: "S256",
-      ...(forceLogin && { prompt: "login" }),
+      ...prompt,
     });
-    return { url, pending: { state, nonce, codeVerifier, search } };
+    const isSilent = prompt.prompt === "none";
+    return { url, pending: { state, nonce, codeVerifier, search, isSilent } };
   }
 
   /** Exchanges the code in `callback` and validates the ID token. Keeps no token. */
@@ -104,6 +114,9 @@ export class IdentityProvider {
     return {
       subject: idToken.sub,
       name: name.slice(0, MAX_NAME_LENGTH),
+      loginHint: stringsIn([claims.preferred_username, claims.email]).find(
+        ({ length }) => length <= MAX_NAME_LENGTH,
+      ),
       groups: groups === undefined ? undefined : stringsIn(groups),
       ...(groups === undefined && { groupsProblem: explainMissingGroups(groupsClaim, idToken) }),
     };

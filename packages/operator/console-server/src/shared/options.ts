@@ -18,7 +18,7 @@ export const SHARED_FLAGS = {
   oidcGroupsClaim: ["name", "claim or dotted path that lists a user's groups (default: groups)"],
   viewerGroups: ["a,b", "groups that see everything except flows"],
   observerGroups: ["a,b", "groups that also see flows"],
-  sessionLifetime: ["time", "time until a user must sign in again (default: 8h)"],
+  sessionLifetime: ["time", "time until a user's groups are checked again (default: 15m)"],
 } as const;
 
 /** The name of a shared console's option. */

@@ -7,6 +7,8 @@ export interface PendingSignIn {
   readonly codeVerifier: string;
   /** Query string of the view to open afterwards. */
   readonly search: string;
+  /** True if the console started it after a session ended, without the user. */
+  readonly isSilent: boolean;
 }
 
 export const SIGN_IN_TIMEOUT_MS = 600_000;

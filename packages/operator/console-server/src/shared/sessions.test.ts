@@ -44,7 +44,13 @@ describe("sessions", () => {
 
 it("a pending sign-in opens only unaltered, in time and in the same process", () => {
   const signIns = new PendingSignIns();
-  const pending = { state: "s", nonce: "n", codeVerifier: "v", search: "?view=talk" };
+  const pending = {
+    state: "s",
+    nonce: "n",
+    codeVerifier: "v",
+    search: "?view=talk",
+    isSilent: false,
+  };
   const cookie = signIns.seal(pending, 0);
   expect(signIns.open(cookie, SIGN_IN_TIMEOUT_MS - 1)).toEqual(pending);
   expect(signIns.open(cookie, SIGN_IN_TIMEOUT_MS)).toBeUndefined();

@@ -19,6 +19,8 @@ export interface UserSession extends User {
 
 interface Entry {
   readonly session: UserSession;
+  /** The id that the browser had before. */
+  readonly replaces: string | undefined;
   readonly expiresMs: number;
   readonly timer: NodeJS.Timeout;
   readonly ending: AbortController;
@@ -38,9 +40,19 @@ export class Sessions {
     this.#lifetimeMs = lifetimeMs;
   }
 
-  /** Starts a session and returns its secret id. At a limit, the oldest session ends. */
-  start(user: User): string {
+  /**
+   * Starts a session in place of the one with the id `replaces`, and returns its secret id. Tabs that
+   * replace the same id get one session, so that a sign-out ends it in all. At a limit, the oldest
+   * session ends.
+   */
+  start(user: User, replaces?: string): string {
+    this.end(replaces);
     const own = this.#idsBySubject.get(user.subject) ?? new Set<string>();
+    for (const id of replaces === undefined ? [] : own) {
+      if (this.#entries.get(id)?.replaces !== replaces) continue;
+      if (this.find(id)?.role === user.role) return id;
+      this.end(id);
+    }
     if (own.size >= MAX_SESSIONS_PER_USER) this.end(own.keys().next().value);
     if (this.#entries.size >= MAX_SESSIONS) this.end(this.#entries.keys().next().value);
     const id = randomBytes(32).toString("base64url");
@@ -49,6 +61,7 @@ export class Sessions {
     setMaxListeners(0, ending.signal);
     this.#entries.set(id, {
       session: { ...user, ended: ending.signal },
+      replaces,
       expiresMs: Date.now() + this.#lifetimeMs,
       timer: setTimeout(() => this.end(id), this.#lifetimeMs).unref(),
       ending,

@@ -51,7 +51,7 @@ describe("the shared console's settings", () => {
       {
         groups: { viewer: ["a"], observer: ["cn=a,ou=b"] },
         oidc: { scopes: ["openid", "groups"], groupsClaim: "groups" },
-        sessionLifetimeMs: 8 * 3_600_000,
+        sessionLifetimeMs: 15 * 60_000,
       },
     );
   });

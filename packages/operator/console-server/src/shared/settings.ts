@@ -87,7 +87,7 @@ export function readSharedSettings(
       groupsClaim: options.oidcGroupsClaim || "groups",
     },
     groups,
-    sessionLifetimeMs: readLifetime(options.sessionLifetime || "8h"),
+    sessionLifetimeMs: readLifetime(options.sessionLifetime || "15m"),
   };
 }
 

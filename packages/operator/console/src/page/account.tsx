@@ -1,13 +1,32 @@
 import { effect, signal } from "@preact/signals";
-import { link } from "./client.ts";
+import { link, stopWorker } from "./client.ts";
+import { saveScrollPositions } from "./scroll-positions.ts";
 
 const signOutState = signal<"idle" | "pending" | "failed">("idle");
 
-// When the session ends, leave the page and its data. The server then offers to sign in again.
+/** The user and the role whose data the page holds. */
+let holder: string | undefined;
+
 effect(() => {
-  const hasEnded = link.value?.state === "refused" && link.value.role !== "";
-  if (hasEnded && signOutState.value !== "pending") location.reload();
+  const { state, user, role = "" } = link.value ?? {};
+  if (role === "" || signOutState.value === "pending") return;
+  holder ??= `${role} ${user}`;
+  // The socket reconnects by itself if another tab has signed in, perhaps with another role.
+  if (state === "refused" || holder !== `${role} ${user}`) leaveSession();
 });
+
+/**
+ * Reloads the page, which drops its data and makes the server sign the user in again. A hidden tab is
+ * emptied, and reloads when it is shown, so that it never waits unseen at the provider's login page.
+ */
+function leaveSession(): void {
+  stopWorker();
+  saveScrollPositions();
+  if (document.hidden) {
+    document.body.replaceChildren();
+    document.addEventListener("visibilitychange", () => location.reload(), { once: true });
+  } else location.reload();
+}
 
 async function signOut(): Promise<void> {
   signOutState.value = "pending";

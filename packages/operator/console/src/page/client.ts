@@ -72,6 +72,11 @@ export function useQuery<Name extends QueryName>(
   return answered;
 }
 
+/** Closes the connection for good, and drops everything that the worker has read. */
+export function stopWorker(): void {
+  worker.terminate();
+}
+
 /** The connection status. Undefined until the worker first reports it. */
 export const link = signal<LinkAnswer | undefined>(undefined);
 

@@ -18,7 +18,7 @@ export function testRoutes(site: () => Site): void {
 
   it("curl reaches a service by name once the outbound is declared", { tags: "core" }, async () => {
     const { server, host } = site();
-    await server.run("ringwall workload admit web-1 --namespace shop");
+    await server.run("ringwall workload admit web-1 --namespace shop --services shop/api");
     await host.run(`ip route replace default via ${SERVER}
       systemd-run --unit api ${NODE} --eval 'http.createServer((_, r) => r.end("hello")).listen(9090)'
       echo '${ANNOTATIONS}' | install -m644 /dev/stdin /etc/ringwall/api.annotations

@@ -34,7 +34,8 @@ beforeEach(async () => {
 
 /** Joins a host in the shop namespace and connects with its new key. */
 async function hostOf(id: string, ...options: string[]): Promise<Bus> {
-  const line = await plane.must(["token", "create", "--id", id, "--namespace", "shop", ...options]);
+  const terms = ["--services", "shop/*", "--namespace", "shop", ...options];
+  const line = await plane.must(["token", "create", "--id", id, ...terms]);
   const text = parseJoinToken(line);
   const login = await joinHost({ text, workloads: [id] });
   return connectBus({ url: text.url, keys: () => login, name: id });

@@ -29,7 +29,8 @@ beforeAll(async () => {
   const account = ["--service-account", "ringwall/agent", "--expires", "3650d"];
   line = await plane.must(["token", "create", "--ids", "*", "--namespace", "nodes", ...account]);
   text = parseJoinToken(line);
-  const shops = await plane.must(["token", "create", "--id", "db-1", "--namespace", "shop"]);
+  const shop = ["--namespace", "shop", "--services", "none"];
+  const shops = await plane.must(["token", "create", "--id", "db-1", ...shop]);
   await joinHost({ text: parseJoinToken(shops), workloads: ["db-1"] });
 });
 afterAll(async () => {

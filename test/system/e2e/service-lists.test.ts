@@ -68,8 +68,20 @@ describe("the list of a host's services", { timeout: 240_000 }, () => {
     expect(await served("hv")).toEqual(["shop/api"]);
   });
 
+  it("is required with a token's namespace, and is empty for nodes", async () => {
+    const { code, stdout, stderr } = await plane.ringwall(
+      "token create --id x --namespace shop".split(" "),
+    );
+    expect([code, stdout]).toEqual([3, ""]);
+    expect(stderr).toMatch(/add\s+--services\s+shop\/NAME,\s+--services\s+'shop\/\*'/);
+    await must("token create --ids * --namespace nodes --service-account ringwall/agent");
+    const { tokens } = JSON.parse(await must("token list --json"));
+    expect(tokens).not.toContainEqual(expect.objectContaining({ ids: ["x"] }));
+    expect(tokens).toContainEqual(expect.objectContaining({ ids: ["*"], allowedServices: [] }));
+  });
+
   it("changes at once, also for a guest, and the old token does not change it back", async () => {
-    await must("workload admit vm --host hv --namespace shop");
+    await must("workload admit vm --host hv --namespace shop --services any");
     await report("vm", "10.0.0.2");
     expect(await served("vm")).toEqual(["shop/api"]);
     expect(await must("workload admit hv --services shop/db")).toContain("may serve: shop/db");

@@ -11,7 +11,16 @@ import { kernelSuite } from "./kernel-suite.ts";
 
 const EXAMPLE = join(ROOT, "examples", "shop");
 const TIER_ONE = "gateways/shop/modes/prod/resources/policy/inventory/tier-one";
-const ADMITTED = ["--namespace", "shop", "--key", AGENT_KEY, "app=shop", "env=prod"];
+const ADMITTED = [
+  "--namespace",
+  "shop",
+  "--services",
+  "any",
+  "--key",
+  AGENT_KEY,
+  "app=shop",
+  "env=prod",
+];
 const ROLE = "role=db-primary";
 const DEADLINE_MS = 240_000;
 

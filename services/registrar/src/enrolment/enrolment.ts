@@ -20,7 +20,7 @@ import { READ_QUEUE } from "../reads/read-operations.ts";
 import { stampList } from "../reports/service-list.ts";
 import type { RevocationList } from "../revocations/revocation-list.ts";
 import type { TokenUses } from "../revocations/token-uses.ts";
-import { validateToken } from "./token-check.ts";
+import { serviceListOfToken, validateToken } from "./token-check.ts";
 import {
   checkJoiningPod,
   checkJoinSignature,
@@ -93,7 +93,8 @@ export class Enrolment {
       return { error: { code: "invalid", message: `join token: ${faults.join("; ")}` } };
     }
     if (this.#signers === undefined) return { error: NO_SIGNERS };
-    const allowedServices = token.allowedServices && stampList(token.allowedServices, nowMs);
+    const list = serviceListOfToken(token);
+    const allowedServices = list && stampList(list, nowMs);
     const made = {
       ...token,
       allowedServices,

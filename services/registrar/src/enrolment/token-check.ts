@@ -1,5 +1,6 @@
+import { create } from "@bufbuild/protobuf";
 import { isPublicKey } from "@ringwall/keys";
-import type { TokenRecord } from "@ringwall/wire";
+import { type ServiceList, ServiceListSchema, type TokenRecord } from "@ringwall/wire";
 import { validateLabels, validateNamespace } from "../reports/report-check.ts";
 import { isSubnet } from "../reports/scopes.ts";
 import { validateServiceList } from "../reports/service-list.ts";
@@ -31,6 +32,7 @@ export function validateToken(token: TokenRecord, wallMs: number): string[] {
     ...validateNamespace(token.namespace),
     ...validateLabels(token.labels),
     ...validateServiceList(token.allowedServices),
+    ...(isForPods ? [] : validateListPresent(token)),
     ...validateCount("ids", ids.length, TOKEN_LIMITS.ids),
     ...(isForPods ? validatePodToken(token) : validateCount("uses", uses, TOKEN_LIMITS.uses)),
     ...(badId === undefined
@@ -39,6 +41,24 @@ export function validateToken(token: TokenRecord, wallMs: number): string[] {
     ...(badSubnet === undefined ? [] : [`subnet "${badSubnet.slice(0, 80)}" can't be read`]),
     ...(subnets.length > TOKEN_LIMITS.subnets ? [`more than ${TOKEN_LIMITS.subnets} subnets`] : []),
     ...(days > 0 && days <= mostDays + 1 ? [] : [`the token must expire within ${mostDays} days`]),
+  ];
+}
+
+/** Returns the services that a new token's hosts may serve. Nodes serve none unless it lists some. */
+export function serviceListOfToken({
+  allowedServices,
+  serviceAccount,
+}: TokenRecord): ServiceList | undefined {
+  return allowedServices ?? (serviceAccount === "" ? undefined : create(ServiceListSchema));
+}
+
+/** Without a list, a host could claim every service of its namespace, and draw their calls. */
+function validateListPresent({ namespace, allowedServices }: TokenRecord): string[] {
+  if (namespace === "" || allowedServices !== undefined) return [];
+  const name = validateNamespace(namespace).length === 0 ? namespace : "NAMESPACE";
+  return [
+    `--namespace needs the services that the hosts may serve: add --services ${name}/NAME, ` +
+      `--services '${name}/*' for all, or --services none`,
   ];
 }
 

@@ -61,7 +61,7 @@ export async function startFailingEndpoint(writer: Writer): Promise<AsyncDisposa
   await writeFile(annotations, JSON.stringify(ANNOTATIONS));
   await using stack = new AsyncDisposableStack();
   const args = ["--backend", "file", "--addresses", "192.0.2.22", "--services", "shop/replica"];
-  const admission = ["--namespace", "shop"];
+  const admission = ["--namespace", "shop", "--services", "shop/*"];
   stack.use(
     await startAgent(writer, "replica-1", admission, [...args, "--annotations", annotations]),
   );

@@ -85,7 +85,7 @@ describe("routes with clusterIP while Ringwall and the service move", () => {
         await joinOutside(
           "pay-vm",
           payments.callers[0],
-          ["--namespace", "pay"],
+          ["--namespace", "pay", "--services", PAYMENTS],
           ["--services", PAYMENTS, "--annotations", annotations],
         ),
       ];

@@ -175,7 +175,9 @@ ${list}: [{ action: deny, peers: [{ workloads: ${peer} }], entries: [tcp/8080] }
   });
 
   it("a reused address inherits no route", async () => {
-    await fleet.ringwall("workload admit heir --host hv --namespace shop role=other");
+    await fleet.ringwall(
+      "workload admit heir --host hv --services any --namespace shop role=other",
+    );
     const entries = hv.guests.map(({ name, entry }) => [name === "web" ? "heir" : name, entry]);
     await hv.listGuests({ ...Object.fromEntries(entries), heir: web.addresses, web: [] });
     await fleet.shows("get workloads heir --json", new RegExp(`${web.addresses[0]}`));

@@ -39,7 +39,7 @@ export function tokenCommand(context: CommandContext): Command {
       "Creates a join token and prints it as one line for `ringwall agent join`. Anyone who " +
         "has the token can join a host until the token is used up or expires.",
     )
-    .option("--namespace <name>", "namespace whose services the hosts may serve")
+    .option("--namespace <name>", "namespace whose services the hosts may serve; needs --services")
     .option(
       "--services <services...>",
       "the only services that the hosts may serve: shop/api, 'shop/*' or none",

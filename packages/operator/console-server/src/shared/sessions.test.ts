@@ -21,6 +21,17 @@ describe("sessions", () => {
     expect(sessions.find(id)).toBeUndefined();
   });
 
+  it("are one for the tabs that replace the same session, unless the role has changed", () => {
+    const sessions = new Sessions(1000);
+    const first = sessions.start({ ...user("a"), role: "observer" });
+    const second = sessions.start({ ...user("a"), role: "observer" }, first);
+    expect(sessions.find(first)).toBeUndefined();
+    expect(sessions.start({ ...user("a"), role: "observer" }, first)).toBe(second);
+    expect(sessions.start({ ...user("b"), role: "observer" }, first)).not.toBe(second);
+    const lowered = sessions.start({ ...user("a"), role: "viewer" }, first);
+    expect([sessions.find(second), sessions.find(lowered)?.role]).toEqual([undefined, "viewer"]);
+  });
+
   it("expire while the machine is suspended", () => {
     const sessions = new Sessions(1000);
     const id = sessions.start(user("a"));

@@ -1,14 +1,19 @@
 import { mkdtemp, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { type Bus, connectBus } from "@ringwall/bus";
-import { computeConnectionEffect, readClusterEdit, readConfiguration } from "@ringwall/client";
+import {
+  Comparison,
+  computeConnectionEffect,
+  readClusterEdit,
+  readConfiguration,
+  readLiveTree,
+} from "@ringwall/client";
 import { createPerson, readRoot, writeLogin } from "@ringwall/keys";
 import type { Configuration } from "@ringwall/policy";
 import { testKeys } from "@ringwall/testkit";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
 import { BusOperator } from "../../../packages/operator/cli/src/connection/bus-operator.ts";
 import { connectionsJson } from "../../../packages/operator/cli/src/output/connections.ts";
-import { readBeforeAfter } from "../../../packages/operator/client/src/before-after.ts";
 import { runAsAdmin } from "../../support/cli/run-as-admin.ts";
 import { type Cluster, startCluster } from "../../support/plane/cluster.ts";
 import { ControlPlane } from "../../support/plane/control-plane.ts";
@@ -214,7 +219,10 @@ describe("the preview of a NetworkPolicy", { timeout: 240_000 }, () => {
       .poll(async () => byName((await readConfiguration(operator)).configuration), DEADLINE)
       .toEqual(byName(after));
     const real = computeConnectionEffect({
-      ...(await readBeforeAfter(operator, NO_CHANGE, true)),
+      ...(await new Comparison(operator, {
+        ...NO_CHANGE,
+        base: await readLiveTree(operator),
+      }).withModel()),
       before,
     });
     expect(real.opens.length + real.closes.length).toBeGreaterThan(0);

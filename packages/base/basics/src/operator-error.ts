@@ -27,6 +27,8 @@ export interface FindingLine {
 export interface OperatorErrorDetails {
   /** A one-line suggestion for what to do next. */
   readonly hint?: string;
+  /** The flags that let the same command go ahead. The CLI then shows that command instead of `hint`. */
+  readonly goAhead?: string;
   /** The message without a prefix or an outcome, for a caller that shows it in its own context. */
   readonly reason?: string;
   readonly findings?: readonly FindingLine[];

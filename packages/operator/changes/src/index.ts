@@ -1,15 +1,18 @@
+export { findRefusals, firstRefusal } from "./checks/refusals.ts";
 export {
-  formatFindingCounts,
-  namedDocuments,
+  isGuardRule,
   requireAccepted,
   type SourceLocator,
 } from "./commit/accepted.ts";
+export { type ChangeDraft, type CommitOptions, namedOf, toChange } from "./commit/draft.ts";
+export { makeChange, type Outcome } from "./commit/make-change.ts";
 export type { Access, ChangeContext } from "./context.ts";
+export { formatFindingCounts } from "./finding-counts.ts";
 export { Checkout } from "./git/checkout.ts";
-export { confirmReverts, findRevertedCommits, revertError } from "./git/reverted-commits.ts";
+export { findRevertedCommits, readReverts } from "./git/reverted-commits.ts";
 export { readLiveRepos, readOwners } from "./owners/applied-repos.ts";
-export { Authority, foreignError, foreignLines } from "./owners/authority.ts";
-export { changedPaths, indexDigests, splitKey } from "./owners/file-keys.ts";
+export { foreignLines } from "./owners/authority.ts";
+export { indexDigests, splitKey } from "./owners/file-keys.ts";
 export {
   checkAllFiles,
   checkNewFiles,
@@ -23,14 +26,6 @@ export {
   treeFiles,
 } from "./repo/declared-repo.ts";
 export { asOperatorError } from "./repo/failure.ts";
-export type { GateOptions } from "./repo/gates.ts";
-export {
-  checkDigest,
-  findRefusals,
-  hiddenChanges,
-  isEmptied,
-  uncoveredFiles,
-} from "./repo/gates.ts";
 export { type LastApply, sequenceOf } from "./repo/last-apply.ts";
 export { definitionsIn } from "./repo/live-documents.ts";
 export type { ChosenProfile } from "./repo/live-snapshot.ts";
@@ -39,18 +34,18 @@ export {
   type LiveSnapshot,
   readCommit,
   readLive,
-  runIdAfter,
 } from "./repo/live-snapshot.ts";
 export { makePlan, type PlanResult } from "./repo/make-plan.ts";
 export { listTargets, missingTargetError } from "./repo/missing-target.ts";
 export { findOtherEnvironments } from "./repo/other-environments.ts";
 export { overlayWarnings } from "./repo/overlay-warnings.ts";
-export { findRedundantOverlays, hiddenRevocationError } from "./repo/overlays.ts";
-export { planBeforeAfter } from "./repo/plan-before-after.ts";
+export { findRedundantOverlays } from "./repo/overlays.ts";
 export { planChange } from "./repo/plan-change.ts";
-export { findPlanRefusals } from "./repo/plan-refusals.ts";
+export { hiddenChanges, isEmptied, uncoveredFiles } from "./repo/plan-effects.ts";
 export { type DriftConflict, pullDrift } from "./repo/pull-drift.ts";
 export { chooseLiveGateway, readPullSource } from "./repo/pull-source.ts";
+export { comparePlan, draftRepo, isLedgerCurrent, nextLedger } from "./repo/repo-draft.ts";
+export { reviewPlan } from "./repo/review-plan.ts";
 export {
   findRollbackTarget,
   ownerHint,

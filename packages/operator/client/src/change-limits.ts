@@ -11,11 +11,8 @@ interface SizedChange {
   readonly removals: readonly Place[];
 }
 
-/**
- * Refuses a change that the control plane would refuse for its size, before any file is uploaded.
- * Throws OperatorError `invalid`.
- */
-export function checkChangeLimits({ base, puts, removals }: SizedChange): void {
+/** Returns the refusal of a change that is too large for the control plane, so that no file is uploaded. */
+export function changeLimitError({ base, puts, removals }: SizedChange): OperatorError | undefined {
   const sizes = new Map(base.files.map(({ layer, path, size }) => [`${layer}/${path}`, size]));
   const isQuarantine = isQuarantineChange([...puts, ...removals].map(({ path }) => path));
   const allowed = allowedTreeSize(sizeOf(sizes), isQuarantine);
@@ -24,22 +21,30 @@ export function checkChangeLimits({ base, puts, removals }: SizedChange): void {
   for (const { layer, path, bytes } of puts) {
     // A file of unchanged size may be unchanged, and then does not count. The control plane decides.
     if (sizes.get(`${layer}/${path}`) !== bytes.length) commitBytes += bytes.length;
-    check(`file ${path} has`, bytes.length, "bytes", LIMITS.treeFileBytes);
+    const error = excess(`file ${path} has`, bytes.length, "bytes", LIMITS.treeFileBytes);
+    if (error !== undefined) return error;
     sizes.set(`${layer}/${path}`, bytes.length);
   }
   const { files, bytes } = sizeOf(sizes);
-  check("the commit has", commitBytes, "bytes in files", LIMITS.commitBytes);
-  check("the tree would have", files, "files", allowed.files);
-  check("the tree would have", bytes, "bytes", allowed.bytes);
+  return (
+    excess("the commit has", commitBytes, "bytes in files", LIMITS.commitBytes) ??
+    excess("the tree would have", files, "files", allowed.files) ??
+    excess("the tree would have", bytes, "bytes", allowed.bytes)
+  );
 }
 
 function sizeOf(sizes: ReadonlyMap<string, number>): TreeSize {
   return { files: sizes.size, bytes: [...sizes.values()].reduce((sum, size) => sum + size, 0) };
 }
 
-function check(subject: string, actual: number, unit: string, allowed: number): void {
-  if (actual <= allowed) return;
-  throw new OperatorError("invalid", `${subject} ${actual} ${unit}; the limit is ${allowed}`, {
+function excess(
+  subject: string,
+  actual: number,
+  unit: string,
+  allowed: number,
+): OperatorError | undefined {
+  if (actual <= allowed) return undefined;
+  return new OperatorError("invalid", `${subject} ${actual} ${unit}; the limit is ${allowed}`, {
     hint: "nothing was uploaded; make the change smaller, or split it into several commits",
   });
 }

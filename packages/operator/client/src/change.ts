@@ -35,11 +35,6 @@ export interface Change {
    * such a commit is rejected.
    */
   readonly override?: string;
-  /**
-   * Number of agents that the change may freeze; any other number is refused, except in a dry run.
-   * Default: agents' versions are not checked.
-   */
-  readonly expectFrozen?: number;
   /** True if the change may lift or alter quarantines. Any other change that would is refused. */
   readonly editsQuarantines?: boolean;
   /** Id of the pending commit to confirm. A confirmation changes nothing else. */
@@ -56,12 +51,6 @@ export interface Change {
   readonly gitRoot?: string;
   /** For a rollback, the id of the commit whose tree it restores. */
   readonly restores?: Uint8Array;
-  /**
-   * Called with the change's effect on modes before anything is written. Throw to abort, or return
-   * additional hosts that the author explicitly takes out of enforced mode. Not called in a dry
-   * run.
-   */
-  readonly checkModes?: (effect: ModeEffect) => readonly string[];
 }
 
 /**

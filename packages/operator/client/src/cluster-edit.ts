@@ -17,10 +17,11 @@ import {
 } from "@ringwall/policy";
 import { routeName } from "@ringwall/routes";
 import type { TranslateEditResponse } from "@ringwall/wire";
-import { type BeforeAfter, readBeforeAfter } from "./before-after.ts";
+import { type BeforeAfter, Comparison } from "./before-after.ts";
 import type { Change } from "./change.ts";
 import { readClusterPolicies } from "./cluster-policies.ts";
 import { apiFailure, type Operator } from "./operator.ts";
+import { readLiveTree } from "./tree.ts";
 
 const VERB = "workload.translate";
 const TIMEOUT_MS = 30_000;
@@ -55,7 +56,8 @@ export async function readClusterEdit(
   edit: ClusterEdit,
   change: Pick<Change, "puts" | "removals">,
 ): Promise<ClusterEditSides> {
-  const sides = await readBeforeAfter(operator, change, true);
+  const base = await readLiveTree(operator);
+  const sides = await new Comparison(operator, { base, ...change }).withModel();
   if (!edit.isOnlyRoutes && !followsCluster(sides.after)) {
     throw new OperatorError("refused", "Ringwall does not follow a cluster's network policies", {
       hint: "apply a KubernetesPolicies document, or add one to the files of the preview",

@@ -8,20 +8,15 @@ import {
   type CommitSummary,
   CommitSummarySchema,
   type Finding,
-  FindingSchema,
   toHex,
 } from "@ringwall/wire";
 import { authorText } from "./author-text.ts";
 import { mapParallel, putBlob, sha256 } from "./blobs.ts";
-import type { Change, FrozenAgents, ModeEffect, Put } from "./change.ts";
-import { checkChangeLimits } from "./change-limits.ts";
-import { commitWarnings } from "./connection-tests.ts";
-import { refuseEssentialServices } from "./essential-services.ts";
-import { confirmFrozen, previewFrozenAgents } from "./frozen-agents.ts";
+import type { Change, Put } from "./change.ts";
+import { changeLimitError } from "./change-limits.ts";
 import { shortHex } from "./hex.ts";
 import { formatIdList } from "./id-list.ts";
 import { wireLayer } from "./live-file.ts";
-import { modeEffect, NO_EFFECT } from "./mode-effect.ts";
 import { apiFailure, type Operator } from "./operator.ts";
 import type { LiveTree } from "./tree.ts";
 
@@ -31,7 +26,6 @@ export type CommitOutcome =
       readonly kind: "accepted";
       readonly commit: CommitAccepted;
       readonly warnings: readonly Finding[];
-      readonly modes: ModeEffect;
     }
   | { readonly kind: "conflict"; readonly head: CommitSummary | undefined }
   | { readonly kind: "rejected"; readonly findings: readonly Finding[] };
@@ -52,19 +46,15 @@ export function effectivePuts(tree: LiveTree, puts: readonly Put[]): Put[] {
 const WEAKENED_PER_COMMIT = 3_900;
 
 /**
- * Uploads the change's blobs and commits it. The commit names the hosts that it takes out of
- * enforced mode (weakens). Any beyond `WEAKENED_PER_COMMIT` follow in additional commits.
+ * Uploads the change's blobs and commits it, without the client's checks. The commit names the hosts
+ * that it takes out of enforced mode (weakens). Any beyond `WEAKENED_PER_COMMIT` follow in additional commits.
  */
-export async function submit(operator: Operator, change: Change): Promise<CommitOutcome> {
-  checkChangeLimits(change);
-  await refuseEssentialServices(operator, change);
-  const preview = await modeEffect(operator, change);
-  const asked = change.dryRun ? [] : (change.checkModes?.(preview) ?? []);
-  const { agents, unchecked } = await checkFrozen(operator, change);
-  const weakened = [...new Set([...preview.weakened, ...asked])];
+export async function submit(
+  operator: Operator,
+  change: Change,
+  weakened: readonly string[] = [],
+): Promise<CommitOutcome> {
   await checkLaterCommits(operator, change, weakened);
-  const kept = preview.kept.filter((id) => !asked.includes(id));
-  const modes = { ...preview, weakened, kept, ...agents };
   let outcome = await append(operator, change, weakened.slice(0, WEAKENED_PER_COMMIT));
   for (let at = WEAKENED_PER_COMMIT; at < weakened.length && !change.dryRun; ) {
     if (outcome.kind !== "accepted") return outcome;
@@ -76,11 +66,7 @@ export async function submit(operator: Operator, change: Change): Promise<Commit
     outcome = await append(operator, { ...rest, puts: [], removals: [] }, next);
     at += WEAKENED_PER_COMMIT;
   }
-  if (outcome.kind !== "accepted") return outcome;
-  const more = [...unchecked, ...(await commitWarnings(operator, change))].map((each) =>
-    create(FindingSchema, each),
-  );
-  return { ...outcome, modes, warnings: [...outcome.warnings, ...more] };
+  return outcome;
 }
 
 /** Dry-runs the additional commits, so that a refusal comes before anything is written. */
@@ -96,34 +82,14 @@ async function checkLaterCommits(
   }
 }
 
-/** Enforces `expectFrozen`. Only warns if the registry is down, so that an operator can still commit. */
-async function checkFrozen(
-  operator: Operator,
-  change: Change,
-): Promise<{ agents: FrozenAgents; unchecked: MessageInitShape<typeof FindingSchema>[] }> {
-  const { expectFrozen, dryRun, puts, removals } = change;
-  if (expectFrozen === undefined || puts.length + removals.length === 0) {
-    return { agents: {}, unchecked: [] };
-  }
-  let agents: FrozenAgents;
-  try {
-    agents = await previewFrozenAgents(operator, change);
-  } catch (error) {
-    if (!(error instanceof OperatorError) || error.code === "interrupted") throw error;
-    const message = `could not check whether all agents support these rules: ${error.message}`;
-    return { agents: {}, unchecked: [{ rule: "unchecked", message, warning: true }] };
-  }
-  if (!dryRun) confirmFrozen(agents, expectFrozen);
-  return { agents, unchecked: [] };
-}
-
 /** Uploads a change's blobs and builds its CommitRequest, without sending the request. */
 export async function prepareCommitRequest(
   operator: Operator,
   change: Change,
   weakens: readonly string[],
 ): Promise<MessageInitShape<typeof CommitRequestSchema>> {
-  checkChangeLimits(change);
+  const tooLarge = changeLimitError(change);
+  if (tooLarge !== undefined) throw tooLarge;
   const list = create(ChangeListSchema, {
     puts: change.puts.map((put) => ({
       layer: wireLayer(put.layer),
@@ -172,7 +138,7 @@ async function append(
   );
   switch (result.case) {
     case "accepted":
-      return { kind: "accepted", commit: result.value, warnings, modes: NO_EFFECT };
+      return { kind: "accepted", commit: result.value, warnings };
     case "conflict":
       return { kind: "conflict", head: result.value.head };
     case "rejected":

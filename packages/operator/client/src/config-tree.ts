@@ -20,6 +20,15 @@ export interface ConfigTree {
   readonly ledgerSha256: Uint8Array;
   /** The newest commit, if it will be rolled back unless it is confirmed. */
   readonly waiting?: WaitingCommit | undefined;
+  /** Undefined if the flow guard is off. */
+  readonly guard?: GuardSetting | undefined;
+}
+
+/** The setting of the version-keeper's flow guard. */
+export interface GuardSetting {
+  readonly windowMs: number;
+  /** True if missing flow data refuses a commit too. */
+  readonly isStrict: boolean;
 }
 
 /** Returns each declared repo's last apply up to a commit. */
@@ -74,8 +83,9 @@ export async function readConfigTree(
     files.push(...answer.files.map(liveFile));
     const last = answer.files.at(-1);
     if (!answer.more || last === undefined) {
-      const { environment, ledgerSha256, waiting } = answer;
-      return { commit: answer.commit, environment, files, ledgerSha256, waiting };
+      const { environment, ledgerSha256, waiting, guardMs, guardIsStrict: isStrict } = answer;
+      const guard = guardMs > 0n ? { windowMs: Number(guardMs), isStrict } : undefined;
+      return { commit: answer.commit, environment, files, ledgerSha256, waiting, guard };
     }
     commitId = answer.commit?.inputs?.commitId ?? commitId;
     after = `${last.layer}/${last.path}`;

@@ -21,8 +21,7 @@ import {
   workloadSpec,
 } from "@ringwall/policy";
 import { type AlwaysAcceptPort, unaffectedPorts, unaffectedSendPorts } from "./always-accept.ts";
-import { type BeforeAfter, readBeforeAfter } from "./before-after.ts";
-import type { Change } from "./change.ts";
+import type { BeforeAfter } from "./before-after.ts";
 import { clusterMerger } from "./cluster-policies.ts";
 import type { Operator } from "./operator.ts";
 import { listWorkloads } from "./registry.ts";
@@ -47,19 +46,10 @@ export interface ConnectionEffect extends ConnectionChanges, RouteEffect {
 }
 
 /**
- * Previews which connections to the current workloads a change opens and closes. `weakened` lists
+ * Computes which connections to the current workloads a change opens and closes. `weakened` lists
  * hosts that the author explicitly takes out of enforced mode. Throws OperatorError `refused` if
  * the store has lost files of the live tree, because the result would be unreliable.
  */
-export async function connectionEffect(
-  operator: Operator,
-  change: Pick<Change, "puts" | "removals">,
-  weakened: readonly string[] = [],
-): Promise<ConnectionEffect> {
-  return computeConnectionEffect(await readBeforeAfter(operator, change, true), weakened);
-}
-
-/** Like `connectionEffect`, for before and after configurations that are already loaded. */
 export function computeConnectionEffect(
   { before, after, workloads, lost, model, edited }: BeforeAfter,
   weakened?: readonly string[],

@@ -7,8 +7,7 @@ import {
   type ParsedTree,
   workloadSpec,
 } from "@ringwall/policy";
-import { type BeforeAfter, readBeforeAfter } from "./before-after.ts";
-import type { Change } from "./change.ts";
+import type { BeforeAfter, Comparison } from "./before-after.ts";
 import { withLivePolicies } from "./cluster-policies.ts";
 import { withSizeLimitError } from "./connection-effect.ts";
 import { readFleetModel } from "./fleet.ts";
@@ -70,14 +69,15 @@ export async function runHostTests(
  * Warns of tests that an accepted change's tree fails only because of always-accept ports or guests' gaps.
  * Agents report these themselves, so a compromised host could block every commit if they were errors.
  */
-export async function commitWarnings(operator: Operator, change: Change): Promise<Finding[]> {
+export async function commitWarnings(comparison: Comparison): Promise<Finding[]> {
+  const { change } = comparison;
   const folder = `${folderOf("ConnectionTests")}/`;
   const hasTests = [...change.base.files, ...change.puts].some(({ path }) =>
     path.startsWith(folder),
   );
   if (!hasTests) return [];
   try {
-    const { tree, model } = await readBeforeAfter(operator, change, true);
+    const { tree, model } = await comparison.withModel();
     return modelWarnings(tree, model);
   } catch (error) {
     // The commit is already stored, so a failed check must not fail the command.

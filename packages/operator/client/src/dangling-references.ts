@@ -6,6 +6,7 @@ import {
   type ClusterServiceSpec,
   type Configuration,
   type ContainersSpec,
+  effectiveWorkloads,
   hasClusterRoutes,
   isClusterRuleset,
   isHealth,
@@ -28,12 +29,14 @@ import {
   WILDCARD,
 } from "@ringwall/routes";
 import { memoize } from "@ringwall/wire";
+import type { Comparison } from "./before-after.ts";
 import { textOf } from "./bytes.ts";
 import type { Put } from "./change.ts";
 import { listClusterServices } from "./endpoint-views.ts";
-import { type FleetSnapshot, readFleet } from "./fleet.ts";
-import type { Operator } from "./operator.ts";
+import type { FleetSnapshot } from "./fleet.ts";
 import { unmatchedText } from "./unmatched.ts";
+
+type Fleet = Pick<FleetSnapshot, "workloads">;
 
 /** A dangling reference: a selector, workload or service that currently matches nothing. */
 export interface DanglingReference {
@@ -64,7 +67,7 @@ export type LocateUnit = (
  * than an error.
  */
 export async function findDanglingReferences(
-  operator: Operator,
+  comparison: Comparison,
   puts: readonly Put[],
   locate: LocateUnit,
 ): Promise<FindingLine[]> {
@@ -75,10 +78,12 @@ export async function findDanglingReferences(
       text: textOf(bytes),
     })),
   );
-  let estate: FleetSnapshot;
+  let estate: Fleet;
   let services: readonly ClusterServiceSpec[];
   try {
-    estate = await readFleet(operator);
+    const { operator } = comparison;
+    const { after, workloads } = await comparison.withWorkloads();
+    estate = { workloads: effectiveWorkloads(after, workloads) };
     services = hasClusterRoutes(configuration) ? await listClusterServices(operator) : [];
   } catch (error) {
     if (!(error instanceof OperatorError)) throw error;
@@ -98,7 +103,7 @@ export async function findDanglingReferences(
 /** Finds the ruleset and inventory selectors that currently match no workload. */
 export function unmatchedSelectors(
   configuration: Configuration,
-  { workloads }: Pick<FleetSnapshot, "workloads">,
+  { workloads }: Fleet,
 ): DanglingReference[] {
   const ends: DanglingReference[] = [];
   const index = new LabelIndex();
@@ -158,7 +163,7 @@ function matchesAny(callers: FleetSnapshot["workloads"], source: Tags): boolean 
 
 function findUnservedReferences(
   configuration: Configuration,
-  estate: FleetSnapshot,
+  estate: Fleet,
   services: readonly ClusterServiceSpec[],
 ): DanglingReference[] {
   const ends: DanglingReference[] = [];
@@ -170,7 +175,7 @@ function findUnservedReferences(
     );
   const unknown = services.flatMap(({ name, unknownSlices }) => (unknownSlices ? name : []));
   const served = new Set(serving.map((tags) => tags[SERVICE_TAG]));
-  // After a dry run, the fleet lacks the outbounds that the same documents add.
+  // The same documents may give outbounds to workloads that do not exist yet.
   const callers = [
     ...estate.workloads,
     ...configuration.inventory,
@@ -225,9 +230,10 @@ function findUnservedReferences(
       ends.push({ unit, path: `split[${at}].tags`, rule: "split-unserved", message });
     }
   }
+  const ids = new Set(estate.workloads.map(({ workload }) => workload.id));
   for (const spec of configuration.inventory) {
     const unit = pathOf({ kind: "Inventory", spec });
-    if (spec.workload !== undefined && !estate.records.has(spec.workload)) {
+    if (spec.workload !== undefined && !ids.has(spec.workload)) {
       const message = `workload ${spec.workload} is not in the registry now`;
       ends.push({ unit, path: "workload", rule: "workload-missing", message });
     }

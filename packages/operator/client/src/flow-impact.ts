@@ -47,7 +47,8 @@ export interface ObservedTraffic {
   readonly isLeast: boolean;
 }
 
-const WEEK_MS = 7 * 86_400_000;
+/** The default window of a check against observed flows. */
+export const WEEK_MS = 7 * 86_400_000;
 const CHECK_TIMEOUT_MS = 30_000;
 
 /**
@@ -148,6 +149,14 @@ export async function checkListedFlowImpact(
     outboundMissing: [...outbound.missing],
   });
   return checkRecordedFlowImpact(sides, file);
+}
+
+/** False if a change closes nothing on any workload, which is much cheaper to tell than its connections. */
+export function mayDenyFlows({ before, after, workloads }: BeforeAfter): boolean {
+  const { inbound, outbound } = withSizeLimitError(() =>
+    closingWorkloads(before, after, workloads),
+  );
+  return inbound.length + outbound.length > 0;
 }
 
 /** True if the change denies no observed flow and the flow data is complete. */

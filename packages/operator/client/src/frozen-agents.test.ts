@@ -2,7 +2,7 @@ import { create } from "@bufbuild/protobuf";
 import type { Configuration, RulesetSpec } from "@ringwall/policy";
 import { WorkloadRecordSchema, WorkloadStatusSchema } from "@ringwall/wire";
 import { describe, expect, it } from "vitest";
-import { confirmFrozen, findFrozenAgents, frozenLines } from "./frozen-agents.ts";
+import { findFrozenAgents, frozenLines } from "./frozen-agents.ts";
 
 const PEERS = [{ cidr: "10.9.0.0/16" }];
 const PLAIN: RulesetSpec = {
@@ -121,14 +121,5 @@ describe("findFrozenAgents at schema level 3", () => {
       tree([], { kubernetesPolicies: [{ name: "k", scope: PLAIN.scope, domainNames }] });
     expect(findHosts(following(false), following(true))).toEqual(OLD_HOSTS);
     expect(findHosts(following(true), following(true))).toEqual({});
-  });
-});
-
-describe("confirmFrozen", () => {
-  it("accepts only the exact number of newly frozen agents", () => {
-    const agents = { frozen: ["a", "b"], stillFrozen: ["c"] };
-    expect(() => confirmFrozen(agents, 2)).not.toThrow();
-    expect(() => confirmFrozen(agents, 0)).toThrow("would freeze 2 agents; nothing");
-    expect(() => confirmFrozen(agents, 3)).toThrow("2 agents, 3 expected");
   });
 });

@@ -1,5 +1,5 @@
 import { dataplaneOf } from "@ringwall/analysis";
-import { count, OperatorError } from "@ringwall/basics";
+import { count } from "@ringwall/basics";
 import { matches } from "@ringwall/labels";
 import {
   CLOSED_IN,
@@ -28,12 +28,9 @@ import {
   select,
 } from "@ringwall/routes";
 import type { WorkloadRecord, WorkloadStatus } from "@ringwall/wire";
-import { type BeforeAfter, readConfigurations } from "./before-after.ts";
-import type { Change, FrozenAgents } from "./change.ts";
+import { type BeforeAfter, type Comparison, mergeBeforeAfter } from "./before-after.ts";
+import type { FrozenAgents } from "./change.ts";
 import { formatIdList } from "./id-list.ts";
-import type { Operator } from "./operator.ts";
-import { listWorkloads } from "./registry.ts";
-import { tryListStatus } from "./status.ts";
 
 /** Every agent that takes guests has this schema level. One below it gets no guest's policy. */
 const GUESTS_LEVEL = 2;
@@ -52,21 +49,16 @@ interface ScopeLevel {
  * are asked only if the resulting tree has ordered rules, or a route with `clusterIP` or `resetConnections`.
  * Throws OperatorError.
  */
-export async function previewFrozenAgents(
-  operator: Operator,
-  change: Pick<Change, "puts" | "removals">,
-): Promise<FrozenAgents> {
+export async function previewFrozenAgents(comparison: Comparison): Promise<FrozenAgents> {
+  const { operator, change } = comparison;
   if (![...change.puts, ...change.removals].some(({ path }) => path.startsWith("policy/"))) {
     return {};
   }
-  const sides = await readConfigurations(operator, change);
+  const sides = await mergeBeforeAfter(operator, await comparison.documents());
   const { after } = sides;
   if (orderedScopes(after).length === 0 && !hasClusterRoutes(after) && !hasResets(after)) return {};
-  const [{ workloads }, statuses] = await Promise.all([
-    listWorkloads(operator),
-    tryListStatus(operator),
-  ]);
-  return findFrozenAgents(sides, workloads, statuses);
+  const [records, statuses] = await Promise.all([comparison.records(), comparison.statuses()]);
+  return findFrozenAgents(sides, records, statuses);
 }
 
 /**
@@ -181,21 +173,4 @@ export function frozenLines({ frozen, stillFrozen, maybeFrozen }: FrozenAgents):
     ...entry(stillFrozen, "already frozen (no updates); will miss this change"),
     ...entry(maybeFrozen, "of unknown version, frozen (no updates) if it lacks support"),
   ];
-}
-
-/** Throws OperatorError `refused` unless a change freezes exactly `expected` agents. */
-export function confirmFrozen({ frozen = [] }: FrozenAgents, expected: number): void {
-  if (frozen.length === expected) return;
-  const what = `this change would freeze ${count(frozen.length, "agent")}`;
-  const given = expected === 0 ? "" : `, ${expected} expected`;
-  const reason = `${what}${given}`;
-  throw new OperatorError("refused", `${reason}; nothing was written`, {
-    reason,
-    lines: [...frozen],
-    hint:
-      frozen.length === 0
-        ? "omit --expect-frozen"
-        : `they would miss all updates; upgrade them, or pass --expect-frozen ${frozen.length}`,
-    data: { frozen },
-  });
 }

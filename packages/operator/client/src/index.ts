@@ -9,12 +9,19 @@ export {
 } from "./always-accept.ts";
 export * from "./analysis-terms.ts";
 export { authorText } from "./author-text.ts";
-export { type BeforeAfter, computeBeforeAfter, mergeBeforeAfter } from "./before-after.ts";
+export {
+  type AlreadyRead,
+  type BeforeAfter,
+  Comparison,
+  type Configurations,
+  mergeBeforeAfter,
+} from "./before-after.ts";
 export { hasFileBackend, hostNote, isUnblocked, reachNote, sendNote } from "./beside-rules.ts";
 export { getBlob, mapParallel, restoreLostBlobs, sha256 } from "./blobs.ts";
 export { ByteOperator } from "./byte-operator.ts";
 export { cellPorts } from "./cell-ports.ts";
 export type { Change, FrozenAgents, ModeEffect, Put, Removal } from "./change.ts";
+export { changeLimitError } from "./change-limits.ts";
 export { changeLines, lacksRuleName } from "./change-lines.ts";
 export { type ClusterEdit, type ClusterEditSides, readClusterEdit } from "./cluster-edit.ts";
 export { findDeniedNatsCallers } from "./cluster-paths/nats-access.ts";
@@ -37,6 +44,7 @@ export {
 } from "./commit.ts";
 export {
   type ConfigTree,
+  type GuardSetting,
   listLastApplies,
   listWrittenOwners,
   readConfigTree,
@@ -46,10 +54,10 @@ export {
   closedByBoth,
   closesAnything,
   computeConnectionEffect,
-  connectionEffect,
   pastEffect,
 } from "./connection-effect.ts";
 export {
+  commitWarnings,
   countTests,
   OVERRIDE_HINT,
   runHostTests,
@@ -60,6 +68,13 @@ export {
 export { type ContainerFlow, splitContainerFlows } from "./container-flows.ts";
 export { convergenceOf, hasReachedOnlineHosts } from "./convergence.ts";
 export { findDanglingReferences, unmatchedSelectors } from "./dangling-references.ts";
+export {
+  agoText,
+  deniedFlowText,
+  flowPartyText,
+  timesText,
+  windowText,
+} from "./denied-flow-text.ts";
 export { ENDPOINT_STATE_TEXTS } from "./endpoint-states.ts";
 export {
   type EndpointView,
@@ -70,7 +85,7 @@ export {
 } from "./endpoint-views.ts";
 export { DEFAULT_NETWORK_FIX } from "./enforced-projects.ts";
 export { enumName } from "./enum-name.ts";
-export { refuseEssentialServices } from "./essential-services.ts";
+export { findEssentialServices } from "./essential-services.ts";
 export * from "./explain/index.ts";
 export { type MatchedRule, type VerdictEnd, verdictEnds } from "./explain/verdict-ends.ts";
 export * from "./filter/index.ts";
@@ -90,8 +105,10 @@ export {
   checkRecordedFlowImpact,
   type FlowImpact,
   isSafe,
+  mayDenyFlows,
   type ObservedTraffic,
   observedTraffic,
+  WEEK_MS,
 } from "./flow-impact.ts";
 export {
   denyRuleOf,
@@ -127,7 +144,6 @@ export {
   type RecordedFlows,
 } from "./flows.ts";
 export {
-  confirmFrozen,
   findFrozenAgents,
   frozenLines,
   previewFrozenAgents,
@@ -170,8 +186,7 @@ export {
   matrixView,
 } from "./matrix-view.ts";
 export {
-  computeModeEffect,
-  confirmClosed,
+  modeEffect,
   modeLines,
   NO_EFFECT,
   touchesInventory,
@@ -203,6 +218,12 @@ export { findUnenforced } from "./quarantine/unenforced.ts";
 export { readPrefixes } from "./read-prefixes.ts";
 export { readSelector } from "./read-selector.ts";
 export { listWorkloads, type Registry } from "./registry.ts";
+export {
+  fleetTestFindings,
+  labelChangeSides,
+  type RegistryEdit,
+  workloadsAfter,
+} from "./registry-edit.ts";
 export { renderAll } from "./render-all.ts";
 export { revisionText } from "./revision-text.ts";
 export { calledAddresses, findUnlimitedEndpoints } from "./route-reach.ts";
@@ -244,4 +265,5 @@ export {
   readLiveTree,
   readTexts,
 } from "./tree.ts";
+export { TreeReader } from "./tree-reader.ts";
 export { unmatchedText } from "./unmatched.ts";

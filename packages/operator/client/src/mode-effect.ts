@@ -1,4 +1,4 @@
-import { count, OperatorError } from "@ringwall/basics";
+import { count } from "@ringwall/basics";
 import { matches } from "@ringwall/labels";
 import {
   type Configuration,
@@ -9,13 +9,11 @@ import {
   setsLabelsOrModes,
   type WorkloadSpec,
 } from "@ringwall/policy";
-import { type BeforeAfter, readBeforeAfter } from "./before-after.ts";
+import type { BeforeAfter, Comparison } from "./before-after.ts";
 import type { Change, ModeEffect } from "./change.ts";
 import { findEnforcedProjects, findStoppedBuilds, stoppedBuildLines } from "./enforced-projects.ts";
 import { frozenLines } from "./frozen-agents.ts";
 import { formatIdList } from "./id-list.ts";
-import type { Operator } from "./operator.ts";
-import { tryListStatus } from "./status.ts";
 
 /** The effect of a commit that changes no mode. */
 export const NO_EFFECT: ModeEffect = { weakened: [], kept: [], closed: [] };
@@ -24,18 +22,12 @@ export const NO_EFFECT: ModeEffect = { weakened: [], kept: [], closed: [] };
  * Previews a change's effect on modes, by evaluating the inventory before and after it against the
  * registry's current labels. Only Inventory and Containers documents affect modes.
  */
-export async function modeEffect(
-  operator: Operator,
-  { puts, removals }: Pick<Change, "puts" | "removals">,
-): Promise<ModeEffect> {
-  if (!touchesInventory({ puts, removals })) return NO_EFFECT;
-  const effect = computeModeEffect(await readBeforeAfter(operator, { puts, removals }));
+export async function modeEffect(comparison: Comparison): Promise<ModeEffect> {
+  if (!touchesInventory(comparison.change)) return NO_EFFECT;
+  const effect = computeModeEffect(await comparison.withWorkloads());
   const { enforcedProjects } = effect;
   if (enforcedProjects === undefined) return effect;
-  const statuses = await tryListStatus(operator, [
-    ...new Set(enforcedProjects.map(({ host }) => host)),
-  ]);
-  return { ...effect, ...findStoppedBuilds(enforcedProjects, statuses ?? []) };
+  return { ...effect, ...findStoppedBuilds(enforcedProjects, (await comparison.statuses()) ?? []) };
 }
 
 /** True if a change writes or removes an Inventory or Containers document, and so may affect modes. */
@@ -43,9 +35,8 @@ export function touchesInventory({ puts, removals }: Pick<Change, "puts" | "remo
   return [...puts, ...removals].some(({ path }) => setsLabelsOrModes(path));
 }
 
-/** Like `modeEffect`, for before and after configurations that are already loaded. */
-export function computeModeEffect(sides: BeforeAfter): ModeEffect {
-  const { before, after, workloads, model } = sides;
+function computeModeEffect(sides: BeforeAfter): ModeEffect {
+  const { before, after, workloads } = sides;
   const enforcedProjects = findEnforcedProjects(sides);
   const closed = findLockedOutWorkloads(before, after, workloads);
   const ids = new Set(closed);
@@ -58,7 +49,6 @@ export function computeModeEffect(sides: BeforeAfter): ModeEffect {
     closed,
     ...(isolated.length > 0 && { isolated }),
     ...(enforcedProjects.length > 0 && { enforcedProjects }),
-    ...findStoppedBuilds(enforcedProjects, model?.statuses.values() ?? []),
   };
 }
 
@@ -94,25 +84,4 @@ export function modeLines(effect: ModeEffect): string[] {
     );
   }
   return [...lines, ...stoppedBuildLines(effect), ...frozenLines(effect)];
-}
-
-/**
- * Throws OperatorError `refused` unless the number of hosts that become enforced with no inbound
- * rule equals `expected`. Without it, only pods that a NetworkPolicy isolates may be closed, as is
- * usual for a worker. Returns an empty list, so as `checkModes` it weakens no host.
- */
-export function confirmClosed(
-  { closed, isolated = [] }: ModeEffect,
-  expected: number | undefined,
-): readonly string[] {
-  if (closed.length === (expected ?? isolated.length)) return [];
-  const what = `${count(closed.length, "workload")} would be enforced with no inbound traffic allowed`;
-  const said = expected === undefined ? "" : `, ${expected} expected`;
-  const reason = `${what}${said}`;
-  throw new OperatorError("refused", `${reason}; nothing was written`, {
-    reason,
-    lines: [...closed],
-    hint: `add a rule that allows inbound traffic, or pass --expect-closed ${closed.length} if this is intended`,
-    data: { closed },
-  });
 }

@@ -1,11 +1,10 @@
-import { type Configuration, type Finding, readTree } from "@ringwall/policy";
+import type { Configuration, Finding } from "@ringwall/policy";
 import { type CommitSummary, toHex, type WaitingCommit } from "@ringwall/wire";
-import { getBlob, mapParallel } from "./blobs.ts";
-import { textOf } from "./bytes.ts";
 import { type KnownWorkloads, withLivePolicies } from "./cluster-policies.ts";
 import { readConfigTree } from "./config-tree.ts";
 import type { LayerName, LiveFile } from "./live-file.ts";
 import type { Operator } from "./operator.ts";
+import { downloadTexts, readParsedFiles } from "./tree-reader.ts";
 
 /** The live tree at the head commit. Lists the files without their contents. */
 export interface LiveTree {
@@ -40,11 +39,7 @@ export async function readTexts(
   operator: Operator,
   files: readonly LiveFile[],
 ): Promise<{ layer: LayerName; path: string; text: string }[]> {
-  const digests = new Map(files.map((file) => [toHex(file.sha256), file.sha256]));
-  const texts = new Map<string, string>();
-  await mapParallel([...digests], async ([name, digest]) => {
-    texts.set(name, textOf(await getBlob(operator, digest)));
-  });
+  const texts = await downloadTexts(operator, files);
   return files.map(({ layer, path, sha256 }) => ({
     layer,
     path,
@@ -77,6 +72,6 @@ export async function readConfiguration(
   if (known !== undefined && headId(tree) === headId(known.tree)) {
     return withLivePolicies(operator, { ...known, tree }, workloads);
   }
-  const { configuration, findings } = readTree(await readTexts(operator, tree.files));
+  const { configuration, findings } = await readParsedFiles(operator, tree.files);
   return withLivePolicies(operator, { tree, configuration, findings }, workloads);
 }

@@ -92,6 +92,7 @@ export class PolicyTree {
   }
 
   #applyChanges(): void {
+    if (this.#previousDocuments.size === 0) return;
     const removed: LocatedDocument[] = [];
     const added: LocatedDocument[] = [];
     for (const [path, previous] of this.#previousDocuments) {

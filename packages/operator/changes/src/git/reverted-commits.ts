@@ -25,11 +25,16 @@ export interface RevertedCommit {
   readonly repo: string;
 }
 
+/** The commits that a change would revert. */
+export interface Reverts {
+  readonly undone: readonly RevertedCommit[];
+  /** True if the checkout is a shallow clone, which may only seem to lack them. */
+  readonly isShallow: boolean;
+}
+
 /** Options that allow reverting commits. */
-export interface UndoOptions {
-  /** Numbers of the commits that may be reverted. */
+interface UndoOptions {
   readonly undo?: readonly string[];
-  /** Reason for overwriting changes that were made outside Git. */
   readonly allowDrift?: string;
 }
 
@@ -118,32 +123,30 @@ export function revertedLines(undone: readonly RevertedCommit[]): string[] {
   );
 }
 
-/**
- * Throws OperatorError `refused`, listing commits, authors and files, unless `--undo` names every
- * reverted commit. `--allow-drift` also covers commits made outside Git.
- */
-export async function confirmReverts(
+/** Adds to reverted commits what their refusal needs. Undefined if there are none. */
+export async function readReverts(
   checkout: Checkout | undefined,
   undone: readonly RevertedCommit[],
-  options: UndoOptions,
-): Promise<void> {
-  const error = await revertError(checkout, undone, options);
-  if (error !== undefined) throw error;
+): Promise<Reverts | undefined> {
+  if (undone.length === 0) return undefined;
+  return { undone, isShallow: (await checkout?.isShallow()) ?? false };
 }
 
-/** Returns the error that `confirmReverts` throws, if any. */
-export async function revertError(
-  checkout: Checkout | undefined,
-  undone: readonly RevertedCommit[],
+/**
+ * Returns a refusal that lists commits, authors and files, unless `--undo` names every reverted
+ * commit. `--allow-drift` also covers commits made outside Git.
+ */
+export function revertError(
+  { undone, isShallow }: Reverts,
   { undo = [], allowDrift = "" }: UndoOptions,
-): Promise<OperatorError | undefined> {
+): OperatorError | undefined {
   const open = undone.filter(
     ({ sequence, revision, repo }) =>
       !undo.includes(`${sequence}`) && !(revision === "" && repo === "" && allowDrift !== ""),
   );
   if (open.length === 0) return undefined;
   const numbers = [...new Set(undone.map(({ sequence }) => sequence))].join(" ");
-  const fetch = (await checkout?.isShallow())
+  const fetch = isShallow
     ? "fetch the whole history, which this shallow clone lacks (git fetch --unshallow)"
     : "bring the checkout up to date (git pull)";
   return new OperatorError("refused", "this checkout is missing changes that are already live", {

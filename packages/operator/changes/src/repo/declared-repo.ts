@@ -26,8 +26,8 @@ import {
   readDocument,
   type TreeFile,
 } from "@ringwall/policy";
-import { formatFindingCounts } from "../commit/accepted.ts";
 import type { ChangeContext } from "../context.ts";
+import { formatFindingCounts } from "../finding-counts.ts";
 import { readOtherOwnersFiles } from "../owners/applied-repos.ts";
 import { asOperatorError } from "./failure.ts";
 import { missingTargetError } from "./missing-target.ts";

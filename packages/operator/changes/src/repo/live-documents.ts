@@ -1,18 +1,20 @@
+import type { AlreadyRead } from "@ringwall/client";
 import type { Content } from "@ringwall/declared";
-import { definitionPaths, PolicyTree, readDocument, readPath } from "@ringwall/policy";
+import { definitionPaths, readDocument, readPath } from "@ringwall/policy";
+import { toHex } from "@ringwall/wire";
 import type { PlanResult } from "./make-plan.ts";
 
-/** Parses the live tree. Files that are identical in the repo are not parsed again. */
-export function parseLiveTree({ repo, reading }: Pick<PlanResult, "repo" | "reading">): PolicyTree {
-  const documents = new PolicyTree();
-  for (const layer of ["core", "environment"] as const) {
-    for (const [path, live] of reading.live[layer]) {
-      const isSame = repo.rendered.layers[layer].get(path)?.sha256 === live.sha256;
-      if (isSame) documents.adopt(repo.policy, layer, path);
-      else documents.put(layer, path, live.text() ?? "");
-    }
-  }
-  return documents;
+/** Supplies the files that a plan has read. Those that the repo has too are not parsed again. */
+export function localFilesOf({ repo, reading }: PlanResult): AlreadyRead["putLocal"] {
+  return (documents, { layer, path, sha256 }) => {
+    const digest = toHex(sha256);
+    const live = reading.live[layer].get(path);
+    if (repo.rendered.layers[layer].get(path)?.sha256 === digest)
+      documents.adopt(repo.policy, layer, path);
+    else if (live?.sha256 === digest) documents.put(layer, path, live.text() ?? "");
+    else return false;
+    return true;
+  };
 }
 
 /** Returns the paths of the Services and AddressGroups that a document names. */

@@ -1,4 +1,4 @@
-import { computeBeforeAfter } from "@ringwall/client";
+import type { Configurations } from "@ringwall/client";
 import {
   type DocumentVersions,
   findOperatorOnly,
@@ -7,7 +7,6 @@ import {
   type TreeFile,
 } from "@ringwall/policy";
 import type { ChangeContext } from "../context.ts";
-import { parseLiveTree } from "./live-documents.ts";
 import type { PlanResult } from "./make-plan.ts";
 
 /** A document of a plan that not every author may apply. */
@@ -26,12 +25,16 @@ export interface RoleProblem {
  * The version-keeper applies the same rules. It also knows the history, so it can refuse more: what
  * a pending rollback would restore, and another author's unused service or address group.
  */
-export function findRoleProblems(context: ChangeContext, planned: PlanResult): RoleProblem[] {
+export function findRoleProblems(
+  context: ChangeContext,
+  planned: PlanResult,
+  sides: Configurations,
+): RoleProblem[] {
   const { config } = planned.reading;
   const { puts, removals } = planned.change;
   const paths = [...new Set([...puts, ...removals].map(({ path }) => path))].sort();
   if (config === undefined || paths.length === 0) return [];
-  const versions = readPlanVersions(planned);
+  const versions = readPlanVersions(planned, sides);
   const restricted = findOperatorOnly(paths, versions).map(
     (each): RoleProblem => ({ ...each, needs: "operator" }),
   );
@@ -47,10 +50,12 @@ export function findRoleProblems(context: ChangeContext, planned: PlanResult): R
   return restricted.map((each) => ({ ...each, ...(role && { isMissing: role === "author" }) }));
 }
 
-function readPlanVersions(planned: PlanResult): DocumentVersions {
+function readPlanVersions(
+  planned: PlanResult,
+  { before, after }: Configurations,
+): DocumentVersions {
   const { core, environment } = planned.reading.live;
   const { puts } = planned.plan;
-  const { before, after } = computeBeforeAfter(parseLiveTree(planned), planned.change);
   const overlays = new Set([
     ...environment.keys(),
     ...puts.filter(({ layer }) => layer === "environment").map(({ path }) => path),

@@ -1,23 +1,27 @@
 import { andMore, OperatorError } from "@ringwall/basics";
 import {
+  type Change,
+  Comparison,
+  type Configurations,
   type ConnectionEffect,
   closedByBoth,
   closesAnything,
-  computeBeforeAfter,
   computeConnectionEffect,
   count,
   effectSections,
-  listWorkloads,
   mergeBeforeAfter,
-  type Operator,
+  type Put,
 } from "@ringwall/client";
 import type { Content, LiveTrees } from "@ringwall/declared";
-import { type Configuration, type PolicyTree, workloadSpec } from "@ringwall/policy";
-import { parseLiveTree } from "./live-documents.ts";
+import { workloadSpec } from "@ringwall/policy";
+import { LAYERS } from "../owners/file-keys.ts";
+import { localFilesOf } from "./live-documents.ts";
 import type { PlanResult } from "./make-plan.ts";
 import { meaningOf } from "./moved-documents.ts";
 
 const MAX_LISTED = 20;
+
+type Edits = Pick<Change, "puts" | "removals">;
 
 /** A change in Git to a base document that an overlay hides. Undefined stands for no document. */
 interface HiddenEdit {
@@ -43,7 +47,7 @@ function isSameRules(path: string, a: Content | undefined, b: Content | undefine
  * keeps open, now or once their workloads are enforced. It is refused too if that cannot be told.
  */
 export async function hiddenRevocationError(
-  operator: Operator,
+  comparison: Comparison,
   planned: PlanResult,
 ): Promise<OperatorError | undefined> {
   const edits = await findHiddenEdits(planned);
@@ -61,7 +65,7 @@ export async function hiddenRevocationError(
       },
     );
   try {
-    const kept = await findKeptOpen(operator, planned, edits);
+    const kept = await findKeptOpen(comparison, planned, edits);
     if (!closesAnything(kept)) return undefined;
     const connections = effectSections(kept, MAX_LISTED).flatMap(({ lines, more }) =>
       [...lines, ...andMore(more)].map((line) => `  ${line}`),
@@ -75,22 +79,24 @@ export async function hiddenRevocationError(
 
 /** Returns what the edits would close without the overlays, and what stays open with them. */
 async function findKeptOpen(
-  operator: Operator,
+  comparison: Comparison,
   planned: PlanResult,
   edits: readonly HiddenEdit[],
 ): Promise<ConnectionEffect> {
-  const documents = parseLiveTree(planned);
-  const formerBase = uncover(documents, edits, "before");
-  const { after: actual, tree } = computeBeforeAfter(parseLiveTree(planned), planned.change);
-  computeBeforeAfter(documents, planned.change);
-  const newBase = uncover(documents, edits, "after");
-  const registry = await listWorkloads(operator);
-  const workloads = registry.workloads.map(workloadSpec);
-  const toNewBase = async (before: Configuration): Promise<ConnectionEffect> => {
-    const sides = await mergeBeforeAfter(operator, { before, after: newBase, tree });
-    return computeConnectionEffect({ ...sides, workloads, lost: [] });
+  const { operator, change } = comparison;
+  const known = { putLocal: localFilesOf(planned) };
+  const uncovered = async (from: Edits, side: "before" | "after") => {
+    const edited = { base: change.base, ...uncover(from, edits, side) };
+    return new Comparison(operator, edited, known).documents();
   };
-  return closedByBoth(await toNewBase(formerBase), await toNewBase(actual));
+  const formerBase = await uncovered({ puts: [], removals: [] }, "before");
+  const newBase = await uncovered(change, "after");
+  const workloads = (await comparison.records()).map(workloadSpec);
+  const toNewBase = async ({ after: before }: Configurations): Promise<ConnectionEffect> => {
+    const sides = await mergeBeforeAfter(operator, { ...newBase, before });
+    return computeConnectionEffect({ ...sides, workloads });
+  };
+  return closedByBoth(await toNewBase(formerBase), await toNewBase(await comparison.documents()));
 }
 
 /** The live base may have drifted, so the change is measured from the last apply. */
@@ -110,16 +116,17 @@ async function findHiddenEdits({ repo, lastApply }: PlanResult): Promise<HiddenE
   return edits;
 }
 
-/** Puts one side of the edits in effect, and returns the configuration. */
-function uncover(
-  documents: PolicyTree,
-  edits: readonly HiddenEdit[],
-  side: "before" | "after",
-): Configuration {
-  for (const { path, [side]: content } of edits) {
-    documents.remove("environment", path);
-    if (content === undefined) documents.remove("core", path);
-    else documents.put("core", path, content.text() ?? "");
-  }
-  return documents.effective().configuration;
+/** Adds to a change what puts one side of the edits in effect. */
+function uncover(change: Edits, edits: readonly HiddenEdit[], side: "before" | "after"): Edits {
+  const paths = new Set(edits.map(({ path }) => path));
+  const puts = edits.flatMap(({ path, [side]: content }): Put[] =>
+    content === undefined ? [] : [{ layer: "core", path, bytes: content.bytes }],
+  );
+  return {
+    puts: [...change.puts.filter(({ path }) => !paths.has(path)), ...puts],
+    removals: [
+      ...change.removals,
+      ...edits.flatMap(({ path }) => LAYERS.map((layer) => ({ layer, path }))),
+    ],
+  };
 }

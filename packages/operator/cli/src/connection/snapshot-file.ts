@@ -69,6 +69,8 @@ export async function writeSnapshotFile(operator: Operator, file: string): Promi
       guests.has(workload) ? { workload, reason, cause, detail, guestGaps } : [],
     ),
     files,
+    guardMs: BigInt(tree.guard?.windowMs ?? 0),
+    guardIsStrict: tree.guard?.isStrict ?? false,
     ...(await readSnapshotHistory(operator, tree)),
     ...(index && { clusterPolicies: { index, rulesets: [...rulesets.values()] } }),
     ...(hasLedger ? { ledger: await getBlob(operator, tree.ledgerSha256) } : {}),
@@ -160,7 +162,8 @@ export class SnapshotOperator implements Operator {
   async [Symbol.asyncDispose](): Promise<void> {}
 
   #tree({ commitId = new Uint8Array() }: Partial<GetTreeRequest>): object {
-    const { head, environment, files, ledger, commits, owners } = this.#snapshot;
+    const { head, environment, files, ledger, commits, owners, guardMs, guardIsStrict } =
+      this.#snapshot;
     const headId = toHex(head?.inputs?.commitId ?? new Uint8Array());
     const id = toHex(commitId) || headId;
     const commit = commits.find(({ summary }) => summary && toHex(idOf(summary)) === id);
@@ -176,6 +179,8 @@ export class SnapshotOperator implements Operator {
     const latest = new Map(all.map((file) => [`${file.layer}/${file.path}`, file]));
     return {
       environment,
+      guardMs,
+      guardIsStrict,
       more: false,
       commit: commit?.summary ?? head,
       files: [...latest.values()].filter((file) => file.sha256.length > 0),

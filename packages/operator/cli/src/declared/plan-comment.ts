@@ -70,7 +70,7 @@ export function errorComment(error: OperatorError): string[] {
 function errorPart(title: string, { message, details }: OperatorError): MarkdownPart {
   const { lines = [], findings = [], hint } = details;
   return {
-    title: `${title}: ${message}`,
+    title: `${title}: ${details.reason ?? message}`,
     lines: [
       ...lines.map(fileText),
       ...findingLines(findings, PLAIN),

@@ -1,6 +1,5 @@
-/** Presents a repo's plan together with its target, its drift and what would stop its apply. */
+/** Presents a repo's plan together with its target and its drift. */
 
-import type { OperatorError } from "@ringwall/basics";
 import type { PlanResult } from "@ringwall/changes";
 import {
   findRedundantOverlays,
@@ -95,18 +94,4 @@ export function noteLines(planned: PlanResult, paint: Paint): string[] {
           `${owned} previously applied files are kept: their resource type or tag provider is not managed`,
         ]),
   ];
-}
-
-/** Converts a reason to refuse an apply to the `--json` form. */
-export function refusalJson({ message, details: { hint = "", lines = [] } }: OperatorError) {
-  return { message, lines, hint };
-}
-
-/** Lists the reasons to refuse an apply, each with its remedy. */
-export function refusalLines(refusals: readonly OperatorError[], paint: Paint): string[] {
-  return refusals.flatMap(({ message, details: { hint, lines = [] } }) => [
-    paint.yellow(`stops the apply: ${message}`),
-    ...lines.map((line) => `    ${fileText(line)}`),
-    ...(hint === undefined ? [] : [`    ${paint.dim(hint)}`]),
-  ]);
 }

@@ -1,26 +1,20 @@
 import { abbreviateLines } from "@ringwall/basics";
 import {
-  cidrOf,
-  count,
-  destinationNames,
+  agoText,
+  deniedFlowText,
   enumName,
   type FlowImpact,
-  namesText,
+  flowPartyText,
   type ObservedTraffic,
   targetText,
+  timesText,
+  windowText,
 } from "@ringwall/client";
-import { type BrokenFlow, FlowCheckVerdict, type FlowParty } from "@ringwall/wire";
+import { type BrokenFlow, FlowCheckVerdict } from "@ringwall/wire";
 import type { Paint } from "./paint.ts";
 
 const LINES_SHOWN = 10;
 const WEEK_S = 7 * 86_400;
-const NUMBER = new Intl.NumberFormat("en");
-/** Time units and their length in seconds, largest first. */
-const UNITS = [
-  ["day", 86_400],
-  ["h", 3_600],
-  ["min", 60],
-] as const;
 
 /** Formats observed traffic, such as `seen 1,204 times in 7 days, last 3 min ago`. */
 export function observedText(
@@ -28,7 +22,7 @@ export function observedText(
   effect: FlowImpact,
 ): string {
   const { sinceS, untilS } = effect;
-  const often = `${isLeast ? "at least " : ""}${times(connections)}`;
+  const often = `${isLeast ? "at least " : ""}${timesText(connections)}`;
   return `seen ${often} in ${windowText(untilS - sinceS)}, last ${agoText(untilS - lastS)}`;
 }
 
@@ -97,8 +91,8 @@ export function flowVerdictJson({ answer, sinceS, untilS }: FlowImpact) {
   const write = (each: BrokenFlow) => ({
     workload: each.workload,
     ...(each.outbound
-      ? { caller: each.workload, outbound: true, destination: partyText(each) }
-      : { caller: partyText(each) }),
+      ? { caller: each.workload, outbound: true, destination: flowPartyText(each) }
+      : { caller: flowPartyText(each) }),
     target: targetText(each.flow?.protocol ?? 0, each.flow?.port ?? 0),
     connections: Number(each.flow?.connections ?? 0),
     last: isoOf(Number(each.flow?.lastUnixS ?? 0)),
@@ -118,49 +112,6 @@ export function flowVerdictJson({ answer, sinceS, untilS }: FlowImpact) {
       ...(outbound && { outbound }),
     })),
   };
-}
-
-/** Formats a denied flow, such as `web-1 → db-1 5432/tcp 1,204 times, last 3 min ago`. */
-export function deniedFlowText(broken: BrokenFlow, nowS: number): string {
-  const { workload, flow } = broken;
-  const target = targetText(flow?.protocol ?? 0, flow?.port ?? 0);
-  const last = agoText(nowS - Number(flow?.lastUnixS ?? 0));
-  const often = times(Number(flow?.connections ?? 0));
-  if (broken.outbound) {
-    return `${workload} → ${partyText(broken)}  ${target} outbound  ${often}, last ${last}`;
-  }
-  return `${partyText(broken)} → ${workload}  ${target}  ${often}, last ${last}`;
-}
-
-function partyText({ caller, flow }: BrokenFlow): string {
-  const source = flow === undefined ? "" : cidrOf(flow.source, flow.prefixLength);
-  const names = namesText(flow && destinationNames(flow));
-  const name = ({ workload, addressGroup }: FlowParty) =>
-    workload || names || addressGroup || source;
-  if (caller === undefined) return source;
-  return [...new Set([caller, ...caller.others].map(name))].join(" or ");
-}
-
-function times(number: number): string {
-  return number === 1 ? "once" : `${NUMBER.format(number)} times`;
-}
-
-function agoText(seconds: number): string {
-  return seconds < 60 ? "within a minute" : `${lengthText(seconds)} ago`;
-}
-
-/** Formats a window in whole minutes without rounding it up: `7 days`, `36 h`, `90 min`. */
-function windowText(seconds: number): string {
-  const whole = Math.max(60, seconds - (seconds % 60));
-  const [name, size] = UNITS.find(([, each]) => whole % each === 0) ?? (["min", 60] as const);
-  return name === "day" ? count(whole / size, name) : `${whole / size} ${name}`;
-}
-
-/** Formats a duration rounded to its largest unit, such as `7 days` or `3 min`. */
-function lengthText(seconds: number): string {
-  const [name, size] = UNITS.find(([, each]) => seconds >= each) ?? (["min", 60] as const);
-  const number = Math.max(1, Math.round(seconds / size));
-  return name === "day" ? count(number, name) : `${number} ${name}`;
 }
 
 function isoOf(seconds: number): string {

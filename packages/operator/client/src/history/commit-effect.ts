@@ -3,11 +3,10 @@ import { OperatorError } from "@ringwall/basics";
 import {
   type Configuration,
   effectiveWorkloads,
-  PolicyTree,
   type WorkloadSpec,
   workloadSpec,
 } from "@ringwall/policy";
-import { type Inputs, toHex, type WorkloadRecord } from "@ringwall/wire";
+import type { Inputs, WorkloadRecord } from "@ringwall/wire";
 import { mergeBeforeAfter } from "../before-after.ts";
 import { readConfigTree } from "../config-tree.ts";
 import { type ConnectionEffect, computeConnectionEffect } from "../connection-effect.ts";
@@ -15,7 +14,7 @@ import { readFleetModel } from "../fleet.ts";
 import type { LiveFile } from "../live-file.ts";
 import { type Operator, unwrapResponse } from "../operator.ts";
 import { listWorkloads } from "../registry.ts";
-import { readTexts } from "../tree.ts";
+import { readParsedFiles } from "../tree-reader.ts";
 
 /** Beyond this many workloads or documents, the comparison would hold up every command for seconds. */
 const MAX_COMPARED = 5_000;
@@ -42,21 +41,13 @@ export async function effectOfCommit(
   checkSize(records, "workloads");
   const [older, newer] = await Promise.all([filesAt(base), filesAt(commit)]);
   checkSize(newer, "documents");
-  const documents = new PolicyTree();
-  const put = async (files: readonly LiveFile[]): Promise<void> => {
-    for (const { layer, path, text } of await readTexts(operator, files))
-      documents.put(layer, path, text);
-  };
-  const [model] = await Promise.all([readModel(operator, records), put(older)]);
-  const before = documents.effective().configuration;
-  for (const { layer, path } of without(older, newer)) documents.remove(layer, path);
-  await put(without(newer, older));
-  const tree = documents.effective();
-  const sides = await mergeBeforeAfter(
-    operator,
-    { before, after: tree.configuration, tree },
-    model,
-  );
+  const [model, { configuration: before }] = await Promise.all([
+    readModel(operator, records),
+    readParsedFiles(operator, older),
+  ]);
+  const tree = await readParsedFiles(operator, newer);
+  const documents = { before, after: tree.configuration, tree, lost: [] };
+  const sides = await mergeBeforeAfter(operator, documents, model);
   const specs = records.map(workloadSpec);
   const [then, now] = [enforcedBy(sides.before, specs), enforcedBy(sides.after, specs)];
   const released = new Set(weakened ?? [...then].filter((id) => !now.has(id)));
@@ -65,7 +56,7 @@ export async function effectOfCommit(
     if (released.has(spec.id)) return { ...spec, enforced: true };
     return now.has(spec.id) ? { ...spec, enforced: false } : spec;
   });
-  return computeConnectionEffect({ ...sides, workloads, lost: [], model }, [...released]);
+  return computeConnectionEffect({ ...sides, workloads, model }, [...released]);
 }
 
 function checkSize({ length }: readonly unknown[], what: string): void {
@@ -92,10 +83,4 @@ function enforcedBy(configuration: Configuration, specs: readonly WorkloadSpec[]
     ({ declaredMode }) => declaredMode === "enforced",
   );
   return new Set(enforced.map(({ workload }) => workload.id));
-}
-
-function without(files: readonly LiveFile[], others: readonly LiveFile[]): LiveFile[] {
-  const keyOf = ({ layer, path, sha256 }: LiveFile): string => `${layer}/${path} ${toHex(sha256)}`;
-  const keys = new Set(others.map(keyOf));
-  return files.filter((file) => !keys.has(keyOf(file)));
 }

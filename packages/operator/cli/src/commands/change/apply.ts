@@ -1,18 +1,21 @@
 import { type FindingLine, OperatorError } from "@ringwall/basics";
 import {
   Checkout,
-  confirmReverts,
   definitionsIn,
   findRevertedCommits,
   formatFindingCounts,
   indexDigests,
   NO_GIT,
+  type Outcome,
+  readReverts,
   type SourceLocator,
   splitKey,
+  toChange,
   uncheckedText,
 } from "@ringwall/changes";
 import {
   type Change,
+  type Comparison,
   effectivePuts,
   findDanglingReferences,
   type LayerName,
@@ -42,8 +45,8 @@ import {
   refuseClusterEditOptions,
 } from "../shared/preview-cluster-edit.ts";
 import { type ApplyRepoOptions, addApplyRepoOptions, applyRepo } from "./apply-repo.ts";
-import type { Outcome, Report } from "./draft.ts";
-import { runChange, toChange } from "./run-change.ts";
+import type { Report } from "./draft.ts";
+import { runChange } from "./run-change.ts";
 
 interface ApplyOptions extends ApplyRepoOptions, ClusterEditOptions {
   readonly file?: readonly string[];
@@ -143,7 +146,7 @@ async function apply(
     message: options.message ?? (await checkout?.subject()) ?? `apply ${options.file.join(" ")}`,
     ...(checkout === undefined ? {} : { revision: checkout.revision }),
   };
-  const change = toChange(session, options, { change: drafted });
+  const change = toChange(session, options, drafted);
   if (manifests.files.size > 0) {
     const findings = [...unread, ...sources.findings, ...manifests.findings];
     return previewManifests(session, { manifests, change, findings, locate }, options);
@@ -167,10 +170,10 @@ async function apply(
   const origins = new Map(
     [...sources.origins].map(([key, origin]) => [splitKey(key).path, origin]),
   );
-  const findWarnings = async () => [
+  const findWarnings = async (comparison: Comparison) => [
     ...unread,
     ...sources.findings,
-    ...(await findDanglingReferences(operator, puts, (unit, path) => {
+    ...(await findDanglingReferences(comparison, puts, (unit, path) => {
       const origin = origins.get(unit);
       return (
         origin && { file: origin.file, line: origin.lineOffset + (origin.lines.get(path) ?? 1) }
@@ -181,18 +184,16 @@ async function apply(
   await runChange(session, options, async () => {
     attempts += 1;
     const base = attempts === 1 ? tree : await readLiveTree(operator);
-    let restored = 0;
+    const changed = effectivePuts(base, puts);
+    const edits = { puts: changed, removals: [] };
+    const undone = checkout && (await findRevertedCommits(operator, checkout, edits, base.files));
+    const isChanged = new Set(changed);
+    const same = puts.filter((put) => !isChanged.has(put)).map(({ bytes }) => bytes);
+    const restored = options.dryRun ? 0 : await restoreLostBlobs(operator, same);
     return {
       change: { ...drafted, base },
+      facts: { reverts: await readReverts(checkout, undone ?? []) },
       uses: () => puts.flatMap(({ path, bytes }) => definitionsIn(path, new Content(bytes))),
-      check: async (final) => {
-        const undone =
-          checkout && (await findRevertedCommits(operator, checkout, final, base.files));
-        await confirmReverts(checkout, undone ?? [], options);
-        const changed = new Set(final.puts);
-        const same = puts.filter((put) => !changed.has(put)).map(({ bytes }) => bytes);
-        restored = final.dryRun ? 0 : await restoreLostBlobs(operator, same);
-      },
       locate,
       findWarnings,
       report: (outcome) => applyReport(session, outcome, puts.length, restored),

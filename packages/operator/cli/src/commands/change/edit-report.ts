@@ -1,6 +1,7 @@
+import type { Outcome } from "@ringwall/changes";
 import { count } from "@ringwall/client";
 import { commitText } from "../shared/commit-result.ts";
-import type { Outcome, Report } from "./draft.ts";
+import type { Report } from "./draft.ts";
 
 /** Words the result of `label` or `mode`. `done` says what it did, such as "labelled db-1". */
 export function editReport(

@@ -102,6 +102,7 @@ async function label(
         removals: [],
         message,
       },
+      known: { records: estate.registry.workloads },
       report: (outcome) => editReport(outcome, `labelled ${id} ${texts.join(" ")}`),
     };
   });

@@ -115,6 +115,7 @@ async function setMode(
     const done = `set ${mode} on ${count(matched.length, "workload")} (${formatIdList(matched)})`;
     return {
       change: { base: estate.tree, puts, removals: [], message },
+      known: { records: estate.registry.workloads },
       weakens: () => weakened,
       asksSeen: mode === "enforced",
       report: async (outcome) => {

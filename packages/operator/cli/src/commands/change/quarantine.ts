@@ -1,4 +1,5 @@
 import { OperatorError } from "@ringwall/basics";
+import type { Outcome } from "@ringwall/changes";
 import {
   type Change,
   commitEnforcing,
@@ -25,7 +26,7 @@ import { readWorkloadName } from "../../input/workload-name.ts";
 import { type CommandContext, type Session, withSession } from "../../session.ts";
 import { commitText } from "../shared/commit-result.ts";
 import { addCommitOptions, readCount } from "../shared/options.ts";
-import type { ChangeOptions, Draft, Outcome, Report } from "./draft.ts";
+import type { ChangeOptions, Draft, Report } from "./draft.ts";
 import { checkExpected } from "./expected-count.ts";
 import {
   findInfrastructure,
@@ -161,17 +162,20 @@ async function isolate(session: Session, target: string, options: QuarantineOpti
           ],
         });
       };
-      return { change: quarantineChange(fleet, files, message), isolates: true, report };
+      return { ...quarantineDraft(fleet, files, message), isolates: true, report };
     }),
   );
 }
 
-function quarantineChange(
-  { tree }: FleetSnapshot,
+function quarantineDraft(
+  { tree, registry }: FleetSnapshot,
   { puts, removals }: Pick<Change, "puts" | "removals">,
   message: string,
-): Draft["change"] {
-  return { base: tree, puts, removals, message, editsQuarantines: true };
+): Pick<Draft, "change" | "known"> {
+  return {
+    change: { base: tree, puts, removals, message, editsQuarantines: true },
+    known: { records: registry.workloads },
+  };
 }
 
 function newlyEnforced({ workloads }: FleetSnapshot, quarantines: readonly Quarantine[]): string[] {
@@ -211,7 +215,7 @@ async function freeAddresses(session: Session, target: string, options: Quaranti
     );
     const sharedAddresses = findSharedAddresses(fleet, [...quarantines, ...others]);
     return {
-      change: quarantineChange(fleet, files, message),
+      ...quarantineDraft(fleet, files, message),
       report: (outcome) =>
         quarantineReport(outcome, `freed ${what}`, {
           data: { freed, quarantines: quarantines.map(quarantineJson), sharedAddresses },
@@ -234,7 +238,7 @@ async function release(session: Session, target: string, options: QuarantineOpti
     const { unenforced, ...files } = await quarantineFiles(operator, fleet, [], released);
     const done = `released ${count(released.length, "workload")} (${formatIdList(released)})`;
     return {
-      change: quarantineChange(fleet, files, message),
+      ...quarantineDraft(fleet, files, message),
       // Enforcement is sticky, so the commit must name the hosts whose unit merely loses its mode.
       weakens: ({ kept }) => kept.filter((id) => unenforced.includes(id)),
       report: (outcome) => quarantineReport(outcome, done, { data: { released } }),

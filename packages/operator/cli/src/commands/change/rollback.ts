@@ -1,15 +1,13 @@
 import { OperatorError } from "@ringwall/basics";
 import {
-  checkDigest,
   findRollbackTarget,
-  namedDocuments,
   ownerHint,
   planChange,
   planRollback,
   type RollbackTarget,
   sequenceOf,
 } from "@ringwall/changes";
-import { count, findHiddenChanges, formatIdList, idOf, type ModeEffect } from "@ringwall/client";
+import { count, findHiddenChanges, idOf } from "@ringwall/client";
 import { RINGWALL } from "@ringwall/declared";
 import { fileText } from "@ringwall/policy/paths";
 import { Command, Option } from "commander";
@@ -24,9 +22,7 @@ interface RollbackOptions extends ChangeOptions {
   readonly to?: string;
   readonly commit?: string;
   readonly yes?: boolean;
-  readonly planSha256?: string;
   readonly diff?: boolean;
-  readonly expectUnenforced?: number;
 }
 
 /** `ringwall rollback`: a new commit that restores an earlier tree, or a part of one. */
@@ -105,55 +101,27 @@ async function draftRollback(
       : [`leaves ${count(left.length, "changed document")} of other owners`]),
     summaryLine(plan, options),
   ];
+  const isAgreed = options.yes || options.dryRun || options.planSha256 !== undefined;
+  if (plan.hasChanges && refusal === undefined && !isAgreed) {
+    out.lines(out.json ? [] : lines);
+    throw new OperatorError("usage", "nothing was restored", {
+      hint: "add --yes to roll back",
+      data,
+    });
+  }
   const message = options.message ?? target.message;
   return {
     change: { base, puts, removals, message, ...(to && { restores: idOf(to) }) },
-    named: namedDocuments(base, [...puts, ...removals]),
+    facts: { foreign: refusal, returnsTo: target.name, ...(plan.hasChanges && { plan }) },
     uses: () => [],
-    findOwnerRefusal: () => refusal,
-    check: async ({ dryRun }) => {
-      if (!plan.hasChanges) return;
-      if (options.yes !== true && options.planSha256 === undefined && !dryRun) {
-        out.lines(out.json ? [] : lines);
-        throw new OperatorError("usage", "nothing was restored", {
-          hint: "add --yes to roll back",
-          data,
-        });
-      }
-      checkDigest(plan, options);
-    },
-    confirmModes: (effect) => confirmUnenforced(effect, target.name, options),
     weakens: ({ kept }) => kept,
     settled: plan.hasChanges ? undefined : { data, lines: [...lines, "nothing to restore"] },
-    report: ({ change, commit, weakened }) => {
-      if (!change.dryRun) {
-        return {
-          data: { ...data, unchanged: false },
-          lines: [...lines, `restored in ${commitText(commit)}`],
-        };
-      }
-      const needed = `this requires --expect-unenforced ${weakened.length}: ${formatIdList(weakened)}`;
-      const details = weakened.length === 0 ? [] : [needed];
-      return { data, lines, details, closing: ["nothing was written (--dry-run)"] };
-    },
+    report: ({ change, commit }) =>
+      change.dryRun
+        ? { data, lines, closing: ["nothing was written (--dry-run)"] }
+        : {
+            data: { ...data, unchanged: false },
+            lines: [...lines, `restored in ${commitText(commit)}`],
+          },
   };
-}
-
-/**
- * Modes set by restored inventory documents apply automatically. Hosts that were enforced later, by
- * documents that the restored tree lacks, leave enforced mode only if `--expect-unenforced` gives their number.
- */
-function confirmUnenforced({ kept }: ModeEffect, then: string, options: RollbackOptions): void {
-  if (kept.length === (options.expectUnenforced ?? 0)) return;
-  const said =
-    options.expectUnenforced === undefined ? "" : `, ${options.expectUnenforced} expected`;
-  throw new OperatorError(
-    "refused",
-    `${count(kept.length, "host")} enforced since ${then}${said}; nothing was restored`,
-    {
-      lines: [...kept],
-      hint: `add --expect-unenforced ${kept.length} to take them out of enforced mode`,
-      data: { kept },
-    },
-  );
 }

@@ -1,37 +1,21 @@
-/**
- * The one way to commit: check the owners, submit, run again after a concurrent commit, warn, wait, and
- * say what opened and closed. A command only drafts its change and words its headline.
- */
+/** Makes a change, warns, waits, and says what opened and closed. A command only drafts its change and words its headline. */
 
 import { OperatorError } from "@ringwall/basics";
-import {
-  Authority,
-  changedPaths,
-  foreignError,
-  namedDocuments,
-  readOwners,
-  requireAccepted,
-} from "@ringwall/changes";
+import { isGuardRule, makeChange, namedOf, type Outcome } from "@ringwall/changes";
 import {
   type Change,
   type ConnectionEffect,
-  confirmClosed,
-  conflictError,
-  effectivePuts,
   effectOfCommit,
   type FlowImpact,
-  type ModeEffect,
   modeLines,
-  type NamedDocuments,
   type Operator,
-  submit,
 } from "@ringwall/client";
-import type { CommitSummary } from "@ringwall/wire";
 import { connectionLines, connectionsJson } from "../../output/connections.ts";
 import { foldLine } from "../../output/fold-line.ts";
 import { flowVerdictJson, verdictLines } from "../../output/observed-flows.ts";
 import { openConnectionLines } from "../../output/open-connections.ts";
 import type { Line } from "../../output/out.ts";
+import { refusalJson, refusalLines } from "../../output/refusals.ts";
 import type { Session } from "../../session.ts";
 import { commitJson, confirmLines, showWarnings } from "../shared/commit-result.ts";
 import { previewConnectionChanges, previewDeniedFlows } from "../shared/preview-connections.ts";
@@ -40,16 +24,7 @@ import {
   convergedLines,
   waitForChange,
 } from "../shared/wait-for-change.ts";
-import type { ChangeOptions, Draft, Outcome, Report } from "./draft.ts";
-
-/** Each round has one winner, so this many concurrent commands can all succeed. */
-const ATTEMPTS = 10;
-
-/** A draft that has lost to another commit. */
-interface Conflict {
-  readonly head: CommitSummary | undefined;
-  readonly files: NamedDocuments["files"];
-}
+import type { ChangeOptions, Draft, Report } from "./draft.ts";
 
 /** What a change opens and closes, or else why that is not listed. */
 interface Connections {
@@ -63,110 +38,19 @@ export async function runChange(
   options: ChangeOptions,
   prepare: (operator: Operator) => Promise<Draft>,
 ): Promise<void> {
-  const operator = await session.operator();
-  let conflict: Conflict | undefined;
-  for (let attempt = 1; attempt <= ATTEMPTS; attempt += 1) {
-    const draft = await prepare(operator);
-    if (conflict !== undefined && isConcerned(draft, conflict)) break;
-    const change = toChange(session, options, draft);
-    await checkOwners(session, options, draft, change);
-    await draft.check?.(change);
-    if (draft.settled !== undefined)
-      return reportSettled(session, options, draft, change, draft.settled);
+  let seen: FlowImpact | undefined;
+  const { draft, change, outcome } = await makeChange(session, options, async (operator) => {
+    const drafted = await prepare(operator);
     // Afterwards, no flow would count as newly denied.
-    const asksSeen = draft.asksSeen === true && change.puts.length > 0;
-    const seen = asksSeen
-      ? await previewDeniedFlows(session, change, [], options.since)
-      : undefined;
-    const submitted = await submit(operator, change);
-    if (submitted.kind !== "conflict") {
-      const accepted = requireAccepted(submitted, draft.locate ?? (() => undefined));
-      const weakened = change.dryRun ? (draft.weakens?.(accepted.modes) ?? []) : [];
-      const modes = withWeakened(accepted.modes, weakened);
-      const warnings = [...accepted.warnings, ...((await draft.findWarnings?.()) ?? [])];
-      const outcome = { change, commit: accepted.commit, modes, weakened, warnings };
-      return reportOutcome(session, options, draft, outcome, seen);
-    }
-    conflict = { head: submitted.head, files: namedOf(draft).files };
-  }
-  throw conflictError(conflict?.head);
-}
-
-function namedOf({ named, change }: Draft): NamedDocuments {
-  return named ?? namedDocuments(change.base, [...change.puts, ...change.removals]);
-}
-
-/** True if the commits since a conflict have touched what the new draft names, changes or uses. */
-function isConcerned(draft: Draft, conflict: Conflict): boolean {
-  if (draft.uses === undefined) return false;
-  const { files, isNamed } = namedOf(draft);
-  const { puts, removals } = draft.change;
-  const used = new Set([...draft.uses(), ...[...puts, ...removals].map(({ path }) => path)]);
-  const live = new Set(files.map(({ path }) => path));
-  // `isNamed` can also be true for a document that another team has just deleted.
-  const concerns = (path: string) => used.has(path) || (live.has(path) && isNamed(path));
-  return [...changedPaths(conflict.files, files)].some(concerns);
-}
-
-/** Completes a draft with the options. */
-export function toChange(
-  session: Session,
-  options: ChangeOptions,
-  { change, weakens, confirmModes }: Pick<Draft, "change" | "weakens" | "confirmModes">,
-): Change {
-  const { author, confirmWithin, expectFrozen = 0, override } = options;
-  return {
-    ...change,
-    puts: effectivePuts(change.base, change.puts),
-    environment: session.globals.environment ?? change.base.environment,
-    dryRun: options.dryRun === true,
-    expectFrozen,
-    ...(author === undefined ? {} : { claimedAuthor: author }),
-    ...(confirmWithin === undefined ? {} : { confirmWithinMs: confirmWithin }),
-    ...(override === undefined ? {} : { override }),
-    checkModes: (effect) => {
-      if (change.editsQuarantines !== true) confirmClosed(effect, options.expectClosed);
-      confirmModes?.(effect);
-      return weakens?.(effect) ?? [];
-    },
-  };
-}
-
-/** The commit is conditional on the head, so the owners cannot change after this check. */
-async function checkOwners(
-  session: Session,
-  options: ChangeOptions,
-  { findOwnerRefusal }: Draft,
-  change: Change,
-): Promise<void> {
-  const refusal = findOwnerRefusal
-    ? findOwnerRefusal()
-    : await findForeign(session, options, change);
-  if (refusal === undefined) return;
-  // Naming the owner would not help an author whose scope forbids the change.
-  if (session.access().signer.scope !== "") {
-    await submit(await session.operator(), { ...change, dryRun: true });
-  }
-  throw refusal;
-}
-
-async function findForeign(
-  session: Session,
-  { owner: named }: ChangeOptions,
-  { base, puts, removals, editsQuarantines }: Change,
-): Promise<OperatorError | undefined> {
-  const paths = [...puts, ...removals].map(({ path }) => path);
-  // A quarantine only marks documents, and its release restores them.
-  if (paths.length === 0 || editsQuarantines === true) return undefined;
-  const owners = await readOwners(session, base.head);
-  const authority = new Authority(owners, { signer: session.access().signer, named });
-  return foreignError(authority.withoutNamed(authority.findForeign(paths)));
-}
-
-/** A dry run does not call `checkModes`, so its result still has these hosts among the kept ones. */
-function withWeakened(modes: ModeEffect, ids: readonly string[]): ModeEffect {
-  const weakened = new Set([...modes.weakened, ...ids]);
-  return { ...modes, weakened: [...weakened], kept: modes.kept.filter((id) => !weakened.has(id)) };
+    const beforeSending = async (final: Change) => {
+      const asksSeen = drafted.asksSeen === true && final.puts.length > 0;
+      seen = asksSeen ? await previewDeniedFlows(session, final, [], options.since) : undefined;
+    };
+    return { ...drafted, beforeSending };
+  });
+  if (outcome !== undefined) return reportOutcome(session, options, draft, outcome, seen);
+  if (draft.settled !== undefined)
+    await reportSettled(session, options, draft, change, draft.settled);
 }
 
 async function reportSettled(
@@ -190,10 +74,15 @@ async function reportOutcome(
   seenBefore: FlowImpact | undefined,
 ): Promise<void> {
   const { out } = session;
-  const { change, commit, modes, warnings } = outcome;
+  const { change, commit, modes, comparison, refusals, guarded } = outcome;
+  const warnings = [...outcome.warnings, ...((await draft.findWarnings?.(comparison)) ?? [])];
   const { dryRun } = change;
-  const { data, lines, details = [], closing = [] } = await draft.report(outcome);
-  showWarnings(session, warnings);
+  const { data, lines, details = [], closing = [] } = await draft.report({ ...outcome, warnings });
+  // The verdict below says all that the guard's warnings would.
+  showWarnings(
+    session,
+    warnings.filter(({ rule }) => !seenBefore || !isGuardRule(rule)),
+  );
   const asksSeen = dryRun && !draft.asksSeen && modes.enforcedProjects !== undefined;
   const seen = asksSeen ? await previewDeniedFlows(session, change, modes.weakened) : seenBefore;
   const verdict = seen === undefined ? [] : verdictLines(seen, out.paint, options);
@@ -201,7 +90,7 @@ async function reportOutcome(
   print([...lines, ...modeLines(draft.isolates ? { ...modes, closed: [] } : modes), ...details]);
   if (!dryRun) print([...verdict, ...confirmLines(commit)]);
 
-  const { converged, failure } = await tryWait(session, options, draft, outcome);
+  const { converged, failure: late } = await tryWait(session, options, draft, outcome);
   const { effect, missing } = await findConnections(session, outcome);
   const connections = effect ? connectionLines(effect, out.paint, options, seen) : [];
   print([
@@ -209,7 +98,8 @@ async function reportOutcome(
     ...(missing === undefined ? [] : foldLine(missing, out.columns)),
     ...(draft.isolates ? [] : openConnectionLines(effect)),
     ...(dryRun ? verdict : []),
-    ...closing,
+    ...refusalLines(refusals, out.paint, change.repo === undefined ? "commit" : "apply"),
+    ...(guarded === undefined ? closing : []),
   ]);
   const document = {
     dryRun,
@@ -219,8 +109,10 @@ async function reportOutcome(
     ...data,
     connections: effect && connectionsJson(effect),
     seen: seen && flowVerdictJson(seen),
+    ...(dryRun && { refusals: refusals.map(refusalJson) }),
     converged,
   };
+  const failure = guarded ?? late;
   if (failure === undefined) return out.result(document, () => convergedLines(converged));
   const { code, message, details: given } = failure;
   throw new OperatorError(code, message, { ...given, data: { ...document, ...given.data } });
@@ -244,10 +136,10 @@ async function tryWait(
 /** A stored commit is compared afterwards, which delays no host. That must not fail the command. */
 async function findConnections(
   session: Session,
-  { change, commit, modes }: Outcome,
+  { change, comparison, commit, modes }: Outcome,
 ): Promise<Connections> {
   if (change.dryRun)
-    return { effect: await previewConnectionChanges(session, change, modes.weakened) };
+    return { effect: await previewConnectionChanges(session, comparison, modes.weakened) };
   const { inputs, unchanged } = commit;
   const isRejection = change.rejects !== undefined;
   const edits = change.puts.length + change.removals.length + modes.weakened.length;

@@ -1,30 +1,13 @@
 import { OperatorError } from "@ringwall/basics";
 import {
-  findPlanRefusals,
-  hiddenRevocationError,
   makePlan,
   type PlanResult,
-  planBeforeAfter,
   readDeclaredRepo,
-  revertError,
-  testedRepo,
+  reviewPlan,
   uncheckedText,
   warningsWithShadowed,
 } from "@ringwall/changes";
-import {
-  type BeforeAfter,
-  checkRecordedFlowImpact,
-  closesAnything,
-  computeConnectionEffect,
-  computeModeEffect,
-  type FlowImpact,
-  guestInterfaceFindings,
-  modeLines,
-  NO_EFFECT,
-  previewFrozenAgents,
-  testChange,
-  touchesInventory,
-} from "@ringwall/client";
+import { modeLines } from "@ringwall/client";
 import { Command, Option } from "commander";
 import { readFlowFile } from "../../connection/flow-file.ts";
 import {
@@ -35,23 +18,19 @@ import {
   undoOption,
 } from "../../declared/options.ts";
 import { errorComment, planComment } from "../../declared/plan-comment.ts";
-import {
-  formatPlanned,
-  plannedToJson,
-  refusalJson,
-  refusalLines,
-} from "../../declared/planned-view.ts";
+import { formatPlanned, plannedToJson } from "../../declared/planned-view.ts";
 import { ExitStatus, exitCodeOf } from "../../errors.ts";
 import { warnIfClusterHeld } from "../../output/cluster-policies.ts";
 import { connectionLines, connectionsJson } from "../../output/connections.ts";
 import { flowVerdictJson, verdictLines } from "../../output/observed-flows.ts";
 import { openConnectionLines } from "../../output/open-connections.ts";
+import { refusalJson, refusalLines } from "../../output/refusals.ts";
 import { type CommandContext, type Session, withSession, withSnapshot } from "../../session.ts";
 import { showWarnings } from "../shared/commit-result.ts";
 import { EXIT_CHECK_FAILED, failOnOption, meetsFailOn } from "../shared/fail-on.ts";
 import { flowWindowOption } from "../shared/flow-window.ts";
 import { estateOption, ownerOption } from "../shared/options.ts";
-import { previewDeniedFlows, requirePassingTests } from "../shared/preview-connections.ts";
+import { requirePassingTests } from "../shared/preview-connections.ts";
 
 interface PlanCommandOptions extends RepoOptions {
   readonly base?: string;
@@ -139,34 +118,20 @@ async function planRepo(given: Session, options: PlanCommandOptions): Promise<vo
     });
   }
   const [session, planned] = await readPlan(given, options);
-  const { repo, change, unchecked } = planned;
+  const { repo, unchecked } = planned;
   showWarnings(session, warningsWithShadowed(repo));
   if (unchecked !== undefined) out.warn(uncheckedText(unchecked));
-  const sides = await planBeforeAfter(session, planned, options.flows);
+  const { recorded } = options;
+  const readRecorded = recorded === undefined ? undefined : () => readFlowFile(recorded);
+  const review = await reviewPlan(session, planned, { ...options, readRecorded });
+  const { sides, modes, tests, ineffective, connections: flows, seen, refusals } = review;
   if (sides !== undefined) warnIfClusterHeld(session.out, sides.after);
-  const ineffective = sides
-    ? testedRepo(repo).locate(guestInterfaceFindings(sides.tree, sides.workloads))
-    : [];
   showWarnings(session, ineffective);
-  const isLive = planned.reading.config !== undefined;
-  const modes = {
-    ...(sides === undefined || !touchesInventory(change) ? NO_EFFECT : computeModeEffect(sides)),
-    ...(isLive ? await previewFrozenAgents(await session.operator(), change) : {}),
-  };
-  const broken = sides === undefined ? [] : testChange(sides, testedRepo(repo).locate);
-  const flows = sides && options.flows === true ? computeConnectionEffect(sides) : undefined;
-  const closes = flows !== undefined && closesAnything(flows);
-  const seen =
-    sides && closes ? await findDeniedFlows(session, planned, sides, options) : undefined;
-  const hidden = isLive
-    ? await hiddenRevocationError(await session.operator(), planned)
-    : undefined;
-  const refusals = await findPlanRefusals(session, planned, { modes, broken, hidden }, options);
   const failed = (options.failOn ?? []).filter((it) => flows && meetsFailOn([it], flows, seen));
   const data = {
     ...plannedToJson(planned, options),
     modes,
-    tests: broken,
+    tests,
     refusals: refusals.map(refusalJson),
     ...(options.failOn && { failedOn: failed }),
     ...(ineffective.length > 0 && { guestWarnings: ineffective }),
@@ -187,34 +152,13 @@ async function planRepo(given: Session, options: PlanCommandOptions): Promise<vo
           ...refusalLines(refusals, out.paint),
         ],
   );
-  // The advice for a stale checkout is no answer to a document of another owner.
+  failWith(session, review.failure);
+  requirePassingTests(session, tests);
   const isContested = planned.handOvers.refusals.length > 0;
-  const stale = isContested
-    ? undefined
-    : await revertError(planned.checkout, planned.undone, options);
-  failWith(session, stale ?? hidden);
-  requirePassingTests(session, broken);
   const { hasChanges, drift } = planned.plan;
   const isDifferent = options.check === true && (hasChanges || drift.length > 0 || isContested);
   if (failed.length > 0) out.note(`the change meets --fail-on ${failed.join(" ")}`);
   if (isDifferent || failed.length > 0) throw new ExitStatus(EXIT_CHECK_FAILED);
-}
-
-/** Returns the observed flows that a plan would deny, or undefined if flow data is unavailable. */
-async function findDeniedFlows(
-  session: Session,
-  { repo, reading, change }: PlanResult,
-  sides: BeforeAfter,
-  { recorded, estate, since }: PlanCommandOptions,
-): Promise<FlowImpact | undefined> {
-  if (recorded !== undefined)
-    return checkRecordedFlowImpact(sides, await readFlowFile(recorded), since);
-  // An `--estate` snapshot contains no flows.
-  if (estate !== undefined) return undefined;
-  const { environment } = repo.target;
-  const base = { head: reading.config?.commit, environment, files: [] };
-  const terms = { message: "", environment, dryRun: true };
-  return previewDeniedFlows(session, { base, ...change, ...terms }, [], since);
 }
 
 /** Fails as `apply` would. With `--json`, the single result document already has the reason. */

@@ -1,9 +1,10 @@
 import { type FindingLine, OperatorError } from "@ringwall/basics";
 import {
   type Change,
+  type Comparison,
   type ConnectionEffect,
   checkFlowImpact,
-  connectionEffect,
+  computeConnectionEffect,
   count,
   type FlowImpact,
   OVERRIDE_HINT,
@@ -17,11 +18,11 @@ import type { Session } from "../../session.ts";
  */
 export async function previewConnectionChanges(
   session: Session,
-  change: Pick<Change, "puts" | "removals">,
+  comparison: Comparison,
   weakened: readonly string[] = [],
 ): Promise<ConnectionEffect | undefined> {
   try {
-    return await connectionEffect(await session.operator(), change, weakened);
+    return computeConnectionEffect(await comparison.withModel(), weakened);
   } catch (error) {
     if (!(error instanceof OperatorError) || error.code === "interrupted") throw error;
     session.out.warn(`could not preview connection changes: ${error.message}`);

@@ -19,7 +19,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file ringwall/v1/estate.proto.
  */
 export const file_ringwall_v1_estate: GenFile = /*@__PURE__*/
-  fileDesc("ChhyaW5nd2FsbC92MS9lc3RhdGUucHJvdG8SC3Jpbmd3YWxsLnYxIqAECgpFc3RhdGVGaWxlEhQKDHRpbWVfdW5peF9tcxgBIAEoBBITCgtlbnZpcm9ubWVudBgCIAEoCRIoCgRoZWFkGAMgASgLMhoucmluZ3dhbGwudjEuQ29tbWl0U3VtbWFyeRIuCgl3b3JrbG9hZHMYBCADKAsyGy5yaW5nd2FsbC52MS5Xb3JrbG9hZFJlY29yZBIqCgVmaWxlcxgFIAMoCzIbLnJpbmd3YWxsLnYxLkVzdGF0ZVRyZWVGaWxlEg4KBmxlZGdlchgGIAEoDBJACg1hbHdheXNfYWNjZXB0GAcgAygLMikucmluZ3dhbGwudjEuRXN0YXRlRmlsZS5BbHdheXNBY2NlcHRFbnRyeRI7ChBjbHVzdGVyX3BvbGljaWVzGAggASgLMiEucmluZ3dhbGwudjEuQ2x1c3RlclBvbGljeVJlY29yZHMSMwoOZ3Vlc3Rfc3RhdHVzZXMYCSADKAsyGy5yaW5nd2FsbC52MS5Xb3JrbG9hZFN0YXR1cxIqCgdjb21taXRzGAogAygLMhkucmluZ3dhbGwudjEuRXN0YXRlQ29tbWl0EhAKCGNvbnRlbnRzGAsgAygMEioKBm93bmVycxgMIAMoCzIaLnJpbmd3YWxsLnYxLkRvY3VtZW50T3duZXIaMwoRQWx3YXlzQWNjZXB0RW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASKPAQoMRXN0YXRlQ29tbWl0EisKB3N1bW1hcnkYASABKAsyGi5yaW5nd2FsbC52MS5Db21taXRTdW1tYXJ5EikKC2RpZmZlcmVuY2VzGAIgAygLMhQucmluZ3dhbGwudjEuRmlsZVB1dBInCgdhcHBsaWVzGAMgAygLMhYucmluZ3dhbGwudjEuUmVwb0FwcGx5Ik8KDkVzdGF0ZVRyZWVGaWxlEiEKBWxheWVyGAEgASgOMhIucmluZ3dhbGwudjEuTGF5ZXISDAoEcGF0aBgCIAEoCRIMCgRkYXRhGAMgASgMYgZwcm90bzM", [file_ringwall_v1_config, file_ringwall_v1_registry, file_ringwall_v1_status]);
+  fileDesc("ChhyaW5nd2FsbC92MS9lc3RhdGUucHJvdG8SC3Jpbmd3YWxsLnYxIssECgpFc3RhdGVGaWxlEhQKDHRpbWVfdW5peF9tcxgBIAEoBBITCgtlbnZpcm9ubWVudBgCIAEoCRIoCgRoZWFkGAMgASgLMhoucmluZ3dhbGwudjEuQ29tbWl0U3VtbWFyeRIuCgl3b3JrbG9hZHMYBCADKAsyGy5yaW5nd2FsbC52MS5Xb3JrbG9hZFJlY29yZBIqCgVmaWxlcxgFIAMoCzIbLnJpbmd3YWxsLnYxLkVzdGF0ZVRyZWVGaWxlEg4KBmxlZGdlchgGIAEoDBJACg1hbHdheXNfYWNjZXB0GAcgAygLMikucmluZ3dhbGwudjEuRXN0YXRlRmlsZS5BbHdheXNBY2NlcHRFbnRyeRI7ChBjbHVzdGVyX3BvbGljaWVzGAggASgLMiEucmluZ3dhbGwudjEuQ2x1c3RlclBvbGljeVJlY29yZHMSMwoOZ3Vlc3Rfc3RhdHVzZXMYCSADKAsyGy5yaW5nd2FsbC52MS5Xb3JrbG9hZFN0YXR1cxIqCgdjb21taXRzGAogAygLMhkucmluZ3dhbGwudjEuRXN0YXRlQ29tbWl0EhAKCGNvbnRlbnRzGAsgAygMEioKBm93bmVycxgMIAMoCzIaLnJpbmd3YWxsLnYxLkRvY3VtZW50T3duZXISEAoIZ3VhcmRfbXMYDSABKAQSFwoPZ3VhcmRfaXNfc3RyaWN0GA4gASgIGjMKEUFsd2F5c0FjY2VwdEVudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEijwEKDEVzdGF0ZUNvbW1pdBIrCgdzdW1tYXJ5GAEgASgLMhoucmluZ3dhbGwudjEuQ29tbWl0U3VtbWFyeRIpCgtkaWZmZXJlbmNlcxgCIAMoCzIULnJpbmd3YWxsLnYxLkZpbGVQdXQSJwoHYXBwbGllcxgDIAMoCzIWLnJpbmd3YWxsLnYxLlJlcG9BcHBseSJPCg5Fc3RhdGVUcmVlRmlsZRIhCgVsYXllchgBIAEoDjISLnJpbmd3YWxsLnYxLkxheWVyEgwKBHBhdGgYAiABKAkSDAoEZGF0YRgDIAEoDGIGcHJvdG8z", [file_ringwall_v1_config, file_ringwall_v1_registry, file_ringwall_v1_status]);
 
 /**
  * Workloads and the live tree at one moment, written as JSON.
@@ -110,6 +110,20 @@ export type EstateFile = Message<"ringwall.v1.EstateFile"> & {
    * @generated from field: repeated ringwall.v1.DocumentOwner owners = 12;
    */
   owners: DocumentOwner[];
+
+  /**
+   * How far back the flow guard looks, in milliseconds; 0 if it is off, or not known.
+   *
+   * @generated from field: uint64 guard_ms = 13;
+   */
+  guardMs: bigint;
+
+  /**
+   * True if the flow guard also refuses a commit when flow data is missing.
+   *
+   * @generated from field: bool guard_is_strict = 14;
+   */
+  guardIsStrict: boolean;
 };
 
 /**

@@ -1,0 +1,81 @@
+/** The checks of what a change does to hosts. */
+import { abbreviateLines, count, OperatorError } from "@ringwall/basics";
+import type { Check } from "./facts.ts";
+
+const MAX_LISTED = 10;
+
+/** Refuses a route that would take over a Service that Ringwall needs. */
+export const essential: Check = ({ essential: [first, ...lines] = [] }) =>
+  first === undefined ? undefined : new OperatorError("refused", first, { lines });
+
+/**
+ * Requires the number of hosts that become enforced with no inbound rule. Without it, only pods that a
+ * NetworkPolicy isolates may be closed, as is usual for a worker. A quarantine closes hosts on purpose.
+ */
+export const closed: Check = ({ modes, change }, { expectClosed }) => {
+  if (modes === undefined || change?.editsQuarantines === true) return undefined;
+  const { closed: ids, isolated = [] } = modes;
+  if (ids.length === (expectClosed ?? isolated.length)) return undefined;
+  const what = `${count(ids.length, "workload")} would be enforced with no inbound traffic allowed`;
+  const reason = `${what}${expectedText(expectClosed)}`;
+  return new OperatorError("refused", `${reason}; nothing was written`, {
+    reason,
+    lines: ids,
+    hint: `add a rule that allows inbound traffic, or pass --expect-closed ${ids.length} if this is intended`,
+    data: { closed: ids },
+  });
+};
+
+/**
+ * Modes set by restored inventory documents apply automatically. Hosts that were enforced later, by
+ * documents that the restored tree lacks, leave enforced mode only if `--expect-unenforced` gives their number.
+ */
+export const unenforced: Check = ({ modes, returnsTo }, { expectUnenforced }) => {
+  if (modes === undefined || returnsTo === undefined) return undefined;
+  const { kept } = modes;
+  if (kept.length === (expectUnenforced ?? 0)) return undefined;
+  const reason = `${count(kept.length, "host")} enforced since ${returnsTo}${expectedText(expectUnenforced)}`;
+  return new OperatorError("refused", `${reason}; nothing was restored`, {
+    reason,
+    lines: kept,
+    hint: `add --expect-unenforced ${kept.length} to take them out of enforced mode`,
+    data: { kept },
+  });
+};
+
+/** Requires the number of agents that a change freezes. */
+export const frozen: Check = ({ modes }, { expectFrozen = 0 }) => {
+  const { frozen: ids = [] } = modes ?? {};
+  if (modes === undefined || ids.length === expectFrozen) return undefined;
+  const what = `this change would freeze ${count(ids.length, "agent")}`;
+  const reason = `${what}${expectedText(expectFrozen || undefined)}`;
+  return new OperatorError("refused", `${reason}; nothing was written`, {
+    reason,
+    lines: ids,
+    hint:
+      ids.length === 0
+        ? "omit --expect-frozen"
+        : `they would miss all updates; upgrade them, or pass --expect-frozen ${ids.length}`,
+    data: { frozen: ids },
+  });
+};
+
+/** Deny rules forget a removed host, and its login can no longer be revoked. */
+export const logins: Check = ({ logins: ids = [] }, { override }) => {
+  const [first] = ids;
+  if (first === undefined || override) return undefined;
+  const who = ids.length === 1 ? first : count(ids.length, "host");
+  return new OperatorError("refused", `${who} can still log in; nothing was written`, {
+    lines: [
+      ...(ids.length === 1 ? [] : abbreviateLines(ids, MAX_LISTED)),
+      "Deny rules forget a removed host, and its login can no longer be revoked.",
+      "To remove it all the same, add --override REASON.",
+    ],
+    hint: `first end its login: ringwall agent revoke ${first} --keys KEYS`,
+    data: { logins: ids },
+  });
+};
+
+function expectedText(expected: number | undefined): string {
+  return expected === undefined ? "" : `, ${expected} expected`;
+}

@@ -16,7 +16,12 @@ exit_if_committed() {
 # Each attempt checks first, because an attempt that timed out, or a user, may have committed.
 commit() {
   exit_if_committed
-  ringwall apply -f rules.yaml routes.yaml --message "Example of docker compose" --wait=60
+  applied=0
+  { notes=$(ringwall apply -f rules.yaml routes.yaml --message "Example of docker compose" \
+    --wait=60 2>&1 >&3) || applied=$?; } 3>&1
+  # Hosts that have just started have no week of flows, and no traffic to lose.
+  echo "$notes" | sed '/^warning\[flow-unknown\]/d' >&2
+  return "$applied"
 }
 
 exit_if_committed retry "list the commits"

@@ -42,6 +42,11 @@ it.skipIf(missingPrerequisites().length > 0)(
     await server.waitFor("ringwall get workloads | grep 'web-1 .*enforced .*SYNCED'");
     await site.expectEnforced();
 
+    await server.run(`systemctl disable --now ringwall-backup
+      rm /etc/ringwall-server/ringwall-backup.service`);
+    await server.run(documented("drill=add-backups"));
+    await backUpAgain();
+
     const before = await server.run(`${ARCHIVES} | tail -n 1`);
     await server.reboot();
     await server.waitFor(`[ "$(${ARCHIVES} | tail -n 1)" != ${before.trim()} ]`);

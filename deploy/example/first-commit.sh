@@ -18,9 +18,9 @@ commit() {
   exit_if_committed
   applied=0
   { notes=$(ringwall apply -f rules.yaml routes.yaml --message "Example of docker compose" \
-    --wait=60 2>&1 >&3) || applied=$?; } 3>&1
-  # Hosts that have just started have no week of flows, and no traffic to lose.
-  echo "$notes" | sed '/^warning\[flow-unknown\]/d' >&2
+    --override "the example denies bastion-1 on purpose" --wait=60 2>&1 >&3) || applied=$?; } 3>&1
+  # Hosts that have just started have no week of flows, and bastion-1 may have called already.
+  echo "$notes" | sed '/^warning\[flow-/d' >&2
   return "$applied"
 }
 

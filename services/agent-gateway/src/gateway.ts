@@ -158,7 +158,7 @@ class Gateway implements ServiceReducer {
     const unanswered = new UnansweredHellos();
     const withdrawal = new Withdrawal(context, sessions, env.streamsProblem);
     const peers = { watch, unanswered, withdrawal };
-    const queries = new StatusQueries({ logs, states, index, bodies });
+    const queries = new StatusQueries({ context, logs, states, index, bodies });
     this.#operations = createOperations(context, queries, events);
     this.#context = context;
     this.#logs = logs;

@@ -207,6 +207,21 @@ export class RenderRun {
     this.#context.tasks.start(this.#rewriteContent(objects));
   }
 
+  /** Handles a gateway's request to report a revision of REGISTRY. The gateway repeats it. */
+  requestReport(revision: bigint): void {
+    const { inputs } = this.#heads;
+    if (inputs === undefined) return;
+    if (inputs.registryRevision >= revision) {
+      this.#unchanged.requestReport(inputs);
+      this.#unchanged.wake();
+      return;
+    }
+    // Not every record causes a render.
+    const { monotonicMs } = this.#context.moment();
+    const isIdle = this.#debounce.waitMs(monotonicMs) === undefined;
+    if (isIdle && this.#follower.revision >= revision) this.#noteChange(monotonicMs);
+  }
+
   #handleRegistryRecord(record: StoredRecord, key: RegistryKey | undefined): void {
     const { outbox, moment } = this.#context;
     if (this.#cluster.apply(record)) this.#noteChange(moment().monotonicMs, true);

@@ -91,9 +91,10 @@ class Renderer implements ServiceReducer {
 
   #start(): void {
     const { names } = this.#context;
-    this.#listen(names.internal("content.want"), ContentWantSchema, ({ digests }) =>
-      this.#run.requestContent(digests),
-    );
+    this.#listen(names.internal("content.want"), ContentWantSchema, (want) => {
+      if (want.digests.length > 0) this.#run.requestContent(want.digests);
+      if (want.registryRevision > 0n) this.#run.requestReport(want.registryRevision);
+    });
     this.#listen(names.internal("batch.want"), FullBatchWantSchema, ({ partition }) =>
       this.#run.requestFullBatch(partition),
     );

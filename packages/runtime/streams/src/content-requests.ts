@@ -13,3 +13,12 @@ export function requestContent({ names, outbox }: LogContext, digests: readonly 
   }
   return Math.ceil(digests.length / DIGESTS_PER_MESSAGE);
 }
+
+/** Asks the renderers to report which partitions a revision of REGISTRY has left unchanged. */
+export function requestRegistryReport(
+  { names, outbox }: LogContext,
+  registryRevision: bigint,
+): void {
+  const payload = toBinary(ContentWantSchema, create(ContentWantSchema, { registryRevision }));
+  outbox.add({ kind: "publish", subject: names.internal("content.want"), payload });
+}

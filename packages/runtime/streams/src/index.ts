@@ -18,7 +18,7 @@ export { CONFIG_SIGNAL, ConfigReader } from "./config/config-reader.ts";
 export * from "./config/live-tree.ts";
 export { type BlobReadResult, readBlob } from "./config/read-blob.ts";
 export { planRevert, type RevertPlan } from "./config/revert-plan.ts";
-export { requestContent } from "./content-requests.ts";
+export { requestContent, requestRegistryReport } from "./content-requests.ts";
 export type { LogContext } from "./context.ts";
 export { copyInputs, copyString } from "./detached-copy.ts";
 export { GenerationalCache } from "./generational-cache.ts";

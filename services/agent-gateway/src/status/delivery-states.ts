@@ -128,6 +128,13 @@ export class DeliveryStates {
     return member.link === undefined && notEnforcingCause(member.agent.profile.facts) !== undefined;
   }
 
+  /** True if the workload's own agent is one of the example's, which nobody expects to enforce. */
+  isExample(workload: string): boolean {
+    const facts =
+      this.#session(workload)?.agent.profile.facts ?? this.#deps.others.status(workload)?.facts;
+    return notEnforcingCause(facts) === "example";
+  }
+
   /** True if the workload's own agent is of an unsupported release. */
   hasUnsupportedAgent(workload: string): boolean {
     const member = this.#session(workload);

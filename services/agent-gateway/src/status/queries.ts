@@ -1,5 +1,6 @@
 import { create } from "@bufbuild/protobuf";
 import { pause, type Task } from "@ringwall/actor";
+import { requestRegistryReport, wideSetsOf } from "@ringwall/streams";
 import {
   type ConvergenceRequest,
   type ConvergenceResponse,
@@ -9,6 +10,7 @@ import {
   ListStatusResponseSchema,
 } from "@ringwall/wire";
 import type { BodyCache } from "../content/body-cache.ts";
+import type { GatewayContext } from "../context.ts";
 import type { Logs } from "../logs/logs.ts";
 import { Absences } from "./absences.ts";
 import type { DeliveryStates } from "./delivery-states.ts";
@@ -21,8 +23,11 @@ const LIST_LIMIT = 1000;
 /** A list waits for bodies in this many pauses, well within a client's timeout. */
 const LOAD_PAUSES = 20;
 const LOAD_PAUSE_MS = 50;
+/** Least time between two requests for a report of the renderers. */
+const REQUEST_INTERVAL_MS = 10;
 
 interface QueryDeps {
+  readonly context: GatewayContext;
   readonly logs: Logs;
   readonly states: DeliveryStates;
   readonly index: StatusIndex;
@@ -32,6 +37,7 @@ interface QueryDeps {
 /** Answers delivery status queries from the index. */
 export class StatusQueries {
   readonly #deps: QueryDeps;
+  #requestedMs = Number.NEGATIVE_INFINITY;
 
   constructor(deps: QueryDeps) {
     this.#deps = deps;
@@ -80,19 +86,45 @@ export class StatusQueries {
    * checks all workloads against their current heads, as does a commit too old for its changes to
    * be known.
    */
-  convergence({ configSequence }: ConvergenceRequest): ConvergenceResponse {
-    const { generation, head } = this.#deps.logs.config;
+  convergence(request: ConvergenceRequest): ConvergenceResponse {
+    const { configSequence, after } = request;
+    const { logs, index } = this.#deps;
+    const { generation, head } = logs.config;
     const sequence = configSequence === 0n ? BigInt(head?.sequence ?? 0) : configSequence;
-    const rendered = this.#deps.logs.partitions.every(
-      ({ reached }) =>
-        reached !== undefined &&
-        reached.generation === generation &&
-        reached.configSequence >= sequence,
-    );
-    const progress = this.#deps.index.progress(configSequence);
-    const heldReason = this.#deps.logs.held;
-    const converged = rendered && progress.acked === progress.agents && heldReason === "";
-    return create(ConvergenceResponseSchema, { ...progress, rendered, heldReason, converged });
+    const reached = logs.partitions.map((partition) => partition.reached);
+    const revisions = reached.map((inputs) => inputs?.registryRevision ?? 0n);
+    const hasRevision = revisions.every((revision) => revision >= request.registryRevision);
+    if (!hasRevision) this.#requestReport(request.registryRevision);
+    // Wide sets change without new versions, so guests lack them only once the gateway has read them.
+    const hasWideSets =
+      request.registryRevision === 0n ||
+      logs.partitions.every((each) => (each.wideList?.digest ?? "") === wideSetsOf(each.reached));
+    const rendered =
+      hasRevision &&
+      hasWideSets &&
+      generation >= request.generation &&
+      reached.every(
+        (inputs) => inputs?.generation === generation && inputs.configSequence >= sequence,
+      );
+    const rollout = index.rollout(configSequence);
+    const progress = request.notEnforcing
+      ? rollout.notEnforcing(index.notEnforcing.after("", Number.POSITIVE_INFINITY), after)
+      : rollout.progress(after);
+    return create(ConvergenceResponseSchema, {
+      ...progress,
+      rendered,
+      heldReason: logs.held,
+      converged: rendered && progress.acked === progress.agents && logs.held === "",
+      registryRevision: BigInt(Math.max(0, ...revisions.map(Number))),
+    });
+  }
+
+  #requestReport(revision: bigint): void {
+    const { context } = this.#deps;
+    const { monotonicMs } = context.moment();
+    if (monotonicMs - this.#requestedMs < REQUEST_INTERVAL_MS) return;
+    this.#requestedMs = monotonicMs;
+    requestRegistryReport(context, revision);
   }
 
   #createAbsences(): Absences {

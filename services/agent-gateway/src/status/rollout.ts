@@ -18,6 +18,8 @@ export interface RolloutProgress {
   readonly offline: number;
   readonly hasGuests: boolean;
   readonly missing: Pick<MissingAgent, "workload" | "reason" | "detail">[];
+  readonly more: boolean;
+  readonly hasExamples?: boolean;
 }
 
 /**
@@ -69,22 +71,41 @@ export class Rollout {
     return this.#hostsBehind;
   }
 
-  progress(): RolloutProgress {
+  /** Returns the counts, and the missing workloads whose ids come after `after`. */
+  progress(after = ""): RolloutProgress {
     for (const workload of this.#touched) this.update(workload);
     this.#touched.clear();
     this.#reviewSources();
     const count = (reason: string) => this.#guests.count(reason) + this.#others.count(reason);
+    const missing = this.#missing.after(after, MISSING_LIMIT + 1);
     return {
       agents: this.#guests.size + this.#others.size,
       acked: count(ACKED),
       offline: count("offline"),
       hasGuests: this.#guests.size > 0,
-      missing: this.#missing.after("", MISSING_LIMIT).map((workload) => {
+      more: missing.length > MISSING_LIMIT,
+      missing: missing.slice(0, MISSING_LIMIT).map((workload) => {
         const delivery = this.#states.of(workload);
         const detail = this.#states.partition(workload).refused.get(workload) ?? delivery.detail;
         return { workload, reason: this.#reasonOf(workload, delivery) ?? "", detail };
       }),
     };
+  }
+
+  /** Like `progress`, but lists the affected workloads that `hosts` run, whose agents filter nothing. */
+  notEnforcing(hosts: Iterable<string>, after: string): RolloutProgress {
+    const isAffected = (id: string) => this.#reasonOf(id, this.#states.of(id)) !== undefined;
+    const found: string[] = [];
+    let hasExamples = false;
+    for (const host of hosts) {
+      const affected = [host, ...this.#logs.registry.guests.of(host)].filter(isAffected);
+      if (affected.length === 0) continue;
+      if (this.#states.isExample(host)) hasExamples = true;
+      else found.push(...affected.filter((id) => id > after));
+    }
+    const page = found.sort().slice(0, MISSING_LIMIT);
+    const missing = page.map((workload) => ({ workload, reason: "not enforcing", detail: "" }));
+    return { ...this.progress(), missing, more: found.length > page.length, hasExamples };
   }
 
   /** Catches up with the partitions that have learned or forgotten what the commit changed. */

@@ -6,7 +6,7 @@ import type { GatewayContext } from "../context.ts";
 import type { Logs } from "../logs/logs.ts";
 import type { DeliveryStates } from "./delivery-states.ts";
 import { FleetCounts } from "./fleet-counts.ts";
-import { Rollout, type RolloutProgress } from "./rollout.ts";
+import { Rollout } from "./rollout.ts";
 
 /** Interval at which changes are indexed without a query, so that a query finds few of them. */
 const UPDATE_INTERVAL_MS = 1000;
@@ -130,18 +130,18 @@ export class StatusIndex {
     return this.#changed === "all" ? undefined : this.#counts;
   }
 
-  /** Returns the progress of a commit, or with sequence 0 that of all current heads. */
-  progress(sequence: bigint): RolloutProgress {
+  /** Returns the up-to-date rollout of a commit, or with sequence 0 that of all current heads. */
+  rollout(sequence: bigint): Rollout {
     if (sequence === 0n) {
       this.#updateAll();
-      return this.#heads.progress();
+      return this.#heads;
     }
     this.#update();
     const rollout = this.#commits.get(sequence)?.rollout ?? this.#createRollout(sequence);
     this.#commits.delete(sequence);
     this.#commits.set(sequence, { rollout, askedMs: this.#context.moment().monotonicMs });
     this.#evictRollouts();
-    return rollout.progress();
+    return rollout;
   }
 
   /** Returns the connected hosts that have yet to acknowledge their latest policy. */

@@ -165,7 +165,19 @@ export function withRevokedKeys(
 ): WorkloadRecord {
   const all = [...older, ...record.revokedKeys, ...newer];
   const unique = all.filter((key, index) => all.lastIndexOf(key) === index);
-  return { ...record, revokedKeys: unique.slice(-REVOKED_KEPT) };
+  const next = { ...record, revokedKeys: unique.slice(-REVOKED_KEPT) };
+  if (next.revokedKeys.some((key) => !record.revokedKeys.includes(key))) delete next.isLoginRevoked;
+  return next;
+}
+
+/** Notes that NATS refuses these keys. That has no effect unless they cover all revoked ones. */
+export function withRefusedKeys(
+  record: WorkloadRecord,
+  refused: readonly string[],
+): WorkloadRecord {
+  const { revokedKeys } = record;
+  const isCovered = revokedKeys.length > 0 && revokedKeys.every((key) => refused.includes(key));
+  return isCovered ? { ...record, isLoginRevoked: true } : record;
 }
 
 /** Returns the record without the revoked keys that an operator has admitted again. */

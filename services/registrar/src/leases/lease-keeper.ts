@@ -183,9 +183,9 @@ export class LeaseKeeper {
 
   /**
    * Lifts a freeze after an operator confirms that the silent workloads are gone, and expires them.
-   * Returns how many, or undefined if nothing is frozen.
+   * Returns their ids, or undefined if nothing is frozen.
    */
-  lift(reason: string, nowMs: number): number | undefined {
+  lift(reason: string, nowMs: number): string[] | undefined {
     if (!LAPSES.some((stage) => this.#guards[stage].frozen)) return undefined;
     const silenceMs = this.#settings.staleAfterMs - imminentWindowMs(this.#settings.staleAfterMs);
     const gone = [...this.#table.silent(nowMs, silenceMs)].map(([id]) => id);
@@ -197,7 +197,7 @@ export class LeaseKeeper {
       "an operator lifted the freeze on expiring workloads that send no heartbeats",
       { lifted, reason },
     );
-    return lifted;
+    return gone;
   }
 
   /** Returns lease counts and active freezes. */

@@ -72,6 +72,7 @@ export class RecordInterner {
     if (record.hasRowChecks !== undefined) copy.hasRowChecks = record.hasRowChecks;
     if (record.runsWithoutAddress !== undefined)
       copy.runsWithoutAddress = record.runsWithoutAddress;
+    if (record.isLoginRevoked !== undefined) copy.isLoginRevoked = record.isLoginRevoked;
     if (record.hasOldAgent !== undefined) copy.hasOldAgent = record.hasOldAgent;
     if (record.takesNodeRoutes !== undefined) copy.takesNodeRoutes = record.takesNodeRoutes;
     if (record.takesWideSets !== undefined) copy.takesWideSets = record.takesWideSets;

@@ -215,6 +215,7 @@ function applyInventory(
     Object.assign(record, readLocality(request, existing, addresses.values));
   if (existing?.allowedServices !== undefined && request.source !== WorkloadSource.KUBERNETES)
     record.allowedServices = existing.allowedServices;
+  if (existing?.isLoginRevoked) record.isLoginRevoked = true;
   if (leased && existing?.silence !== undefined) record.silence = existing.silence;
   if (fromAgent && request.confirmId !== undefined) record.confirmId = request.confirmId;
   if (fromAgent ? request.hasOldAgent : existing?.hasOldAgent) record.hasOldAgent = true;

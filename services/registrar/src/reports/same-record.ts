@@ -38,6 +38,7 @@ export function sameRecord(a: WorkloadRecord, b: WorkloadRecord): boolean {
     a.silence === b.silence &&
     a.endpointProblem === b.endpointProblem &&
     a.confirmId === b.confirmId &&
+    a.isLoginRevoked === b.isLoginRevoked &&
     a.hasOldAgent === b.hasOldAgent &&
     a.takesNodeRoutes === b.takesNodeRoutes &&
     a.takesWideSets === b.takesWideSets &&

@@ -20,6 +20,7 @@ import {
   retireReplacedKeys,
   revokeKeys,
   withoutReadmittedKeys,
+  withRefusedKeys,
   withRevokedKeys,
 } from "../enrolment/workload-key.ts";
 import {
@@ -76,6 +77,7 @@ export type Operation =
   | { readonly kind: "admit"; readonly request: AdmitWorkloadRequest }
   | { readonly kind: "enrol"; readonly request: EnrolWorkloadRequest }
   | { readonly kind: "revoke"; readonly journalled?: readonly string[] }
+  | { readonly kind: "login-revoked"; readonly keys: readonly string[] }
   | { readonly kind: "deregister"; readonly podOnly?: boolean }
   | { readonly kind: "node"; readonly report: NodeReport }
   | { readonly kind: "node-deleted" }
@@ -143,6 +145,8 @@ function decide(current: Current, operation: Operation, context: WriteContext): 
       return toResult(current, enrol(operation.request, current.record, context));
     case "revoke":
       return revoke(current, context, operation.journalled);
+    case "login-revoked":
+      return amend(current, context, (record) => withRefusedKeys(record, operation.keys));
     case "deregister": {
       const isKept = operation.podOnly && current.record !== undefined && !isPod(current.record);
       return next(current, isKept ? current.record : undefined);

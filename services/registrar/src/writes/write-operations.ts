@@ -93,12 +93,16 @@ export function writeOperations(
       reply(answer(settlement)),
     ),
   );
-  operations.addDirect("agent.revoke", ({ id }, reply, delivery) =>
-    write(delivery, id, { kind: "revoke", journalled: revoked.keysOf(id) }, (settlement) => {
+  operations.addDirect("agent.revoke", ({ id, refusedKeys }, reply, delivery) => {
+    const operation: Operation =
+      refusedKeys.length === 0
+        ? { kind: "revoke", journalled: revoked.keysOf(id) }
+        : { kind: "login-revoked", keys: refusedKeys };
+    write(delivery, id, operation, (settlement) => {
       const keys = settlement.kind === "done" ? (settlement.revokedKeys ?? []) : [];
       reply({ ...answer(settlement), ...separateSharedKeys(registry, id, keys) });
-    }),
-  );
+    });
+  });
   operations.addDirect("workload.enforced", ({ workloads, enforced, at }, reply, delivery) => {
     const operation = { kind: "enforced", enforced, ...(at && { at }) } as const;
     const each = workloads.map((id) => [id, operation] as const);

@@ -2,6 +2,7 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { FileStore, type PolicyRecord } from "@ringwall/agent";
+import { withoutWait } from "@ringwall/cli/testing";
 import { Netlab } from "@ringwall/devenv";
 import { eventually } from "@ringwall/testkit";
 import { type CommandOutcome, MAIN, NODE, runCommand } from "../cli/command.ts";
@@ -111,13 +112,14 @@ export class ThreeServers implements AsyncDisposable {
   }
 
   /** Runs the CLI as the admin. It chooses among all servers, unless `--nats-url` names some. */
-  ringwall(args: readonly string[], stdin = ""): Promise<CommandOutcome> {
+  async ringwall(args: readonly string[], stdin = ""): Promise<CommandOutcome> {
     const environment = {
       RINGWALL_CONTEXT: join(this.directory, "cluster", "keys", "admin"),
       XDG_CONFIG_HOME: this.directory,
       HOME: this.directory,
     };
-    return runCommand(args, stdin, environment, undefined, ["ip", "netns", "exec", this.#office]);
+    const wrapper = ["ip", "netns", "exec", this.#office];
+    return runCommand(await withoutWait(args), stdin, environment, undefined, wrapper);
   }
 
   /** Runs the CLI and returns its stdout. Throws unless it exits with 0. */

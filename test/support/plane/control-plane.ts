@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { Readable } from "node:stream";
 import { type Bus, connectBus } from "@ringwall/bus";
 import { EXIT_CODES } from "@ringwall/cli";
+import { withoutWait } from "@ringwall/cli/testing";
 import { SERVICE_NAMES, type ServiceName } from "@ringwall/keys";
 import { eventually, freePort, type NatsServer, startNats } from "@ringwall/testkit";
 import { AgentStateSchema } from "@ringwall/wire";
@@ -15,7 +16,7 @@ import {
   runCommand,
   runReleasedCommand,
 } from "../cli/command.ts";
-import { runAsAdmin } from "../cli/run-as-admin.ts";
+import { runAsTyped } from "../cli/run-as-admin.ts";
 import { holdsSecret, leakedSecrets } from "./leaked-secrets.ts";
 import { Operator } from "./operator.ts";
 import { refusedServices } from "./refused-services.ts";
@@ -36,8 +37,10 @@ export type ProcessSettings = Partial<
 
 /** Options of `ControlPlane.start`. */
 export interface PlaneOptions {
-  /** Workloads to run agents for, with one address each. Default: no agents. */
+  /** Workloads to run agents for, with one address each and the file backend. Default: no agents. */
   readonly workloads?: readonly string[];
+  /** If true, those agents count as real hosts that fail to enforce. Default: an example's, as in `dev`. */
+  readonly hasRealHosts?: boolean;
   /** Environment variables for every process, including the CLI. */
   readonly environment?: Readonly<Record<string, string>>;
   /** Runs all services, or only the listed ones, as separate processes. Default: one process. */
@@ -132,6 +135,11 @@ export class ControlPlane implements AsyncDisposable {
     return process;
   }
 
+  /** True if a change never comes into force on the plane's own enforced agents. */
+  get hasRealHosts(): boolean {
+    return this.#options.hasRealHosts === true;
+  }
+
   /** Every process, running or not. */
   get all(): readonly ServiceProcess[] {
     return [...this.#processes.values()].flat();
@@ -210,27 +218,36 @@ export class ControlPlane implements AsyncDisposable {
     );
   }
 
+  /** Like `asTyped`, but a change waits only if `args` has `--wait`, because a test's agents may not run. */
+  async ringwall(args: readonly string[], stdin = ""): Promise<CommandOutcome> {
+    return this.asTyped(this.#root === undefined ? await withoutWait(args) : args, stdin);
+  }
+
   /**
    * Runs `ringwall` against this control plane, in this process, which takes a thirtieth of the CPU
    * time. Only an installed command, another release's, or one that needs the option `environment`, gets a process.
    */
-  async ringwall(args: readonly string[], stdin = ""): Promise<CommandOutcome> {
+  async asTyped(args: readonly string[], stdin = ""): Promise<CommandOutcome> {
     if (this.#root !== undefined) return runReleasedCommand(this.#root, args, stdin, this.#reach);
-    if (IS_INSTALLED || this.#options.environment !== undefined) return this.spawn(args, stdin);
-    const { code, stdout, stderr } = await runAsAdmin({ nats: this.nats, url: this.#url }, args, {
+    if (IS_INSTALLED || this.#options.environment !== undefined)
+      return this.#checked(args, await runCommand(args, stdin, this.#reach));
+    const { code, stdout, stderr } = await runAsTyped({ nats: this.nats, url: this.#url }, args, {
       stdin: Readable.from([stdin]),
       environment: cleanEnvironment(),
     });
     return this.#checked(args, { code, stdout, stderr });
   }
 
-  /** Runs the bundled `ringwall` as a process. See `runCommand` for the arguments. */
+  /** Runs the bundled `ringwall` as a process, waiting as `ringwall` does. See `runCommand` for the arguments. */
   async spawn(
     args: readonly string[],
     stdin: string | null = "",
     started?: (child: ChildProcess) => void,
   ): Promise<CommandOutcome> {
-    return this.#checked(args, await runCommand(args, stdin, this.#reach, started));
+    return this.#checked(
+      args,
+      await runCommand(await withoutWait(args), stdin, this.#reach, started),
+    );
   }
 
   /** Returns the stdout of `succeed`. */
@@ -298,6 +315,7 @@ export class ControlPlane implements AsyncDisposable {
     const entries = workloads.map((workload, index) => ({
       workload,
       addresses: [`10.30.${index >> 8}.${(index & 255) + 1}`],
+      example: !this.hasRealHosts,
     }));
     await writeFile(estate, JSON.stringify(entries));
     const stateDir = join(this.directory, "agents");

@@ -12,7 +12,7 @@ export const ROLES: Readonly<Record<string, string>> = {
 export const WORKLOADS: readonly string[] = Object.keys(ROLES);
 
 /** Arguments of `workload admit` that all workloads share: the namespace and the agent's key. */
-export const ADMITTED = ["--namespace", "shop", "--key", AGENT_KEY];
+export const ADMITTED = ["--namespace", "shop", "--services", "any", "--key", AGENT_KEY];
 
 /**
  * Returns the test fleet's policy: web may reach db on `port`, and an office network may reach web.
@@ -46,6 +46,9 @@ export async function settle(plane: ControlPlane): Promise<void> {
   for (const [id, role] of Object.entries(ROLES)) {
     await plane.must(["workload", "admit", id, ...ADMITTED, "app=shop", `role=${role}`]);
   }
-  await plane.must(["apply", "-f", "-", "--wait=60"], rules(5432));
+  await plane.must(
+    ["apply", "-f", "-", plane.hasRealHosts ? "--no-wait" : "--wait=60"],
+    rules(5432),
+  );
   await plane.synced(WORKLOADS.length);
 }

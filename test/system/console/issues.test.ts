@@ -102,7 +102,9 @@ describe.skipIf(NO_BROWSER !== "")("a viewer's console", () => {
   it("lists an enforced host that is offline and behind, and the alert, as `status` does", async () => {
     const agents = [await startAgent("bastion", 1), await startAgent("watched", 2)];
     await expect.poll(status, WAIT).toMatch(/2 SYNCED/);
-    await plane.must(["mode", "bastion", "enforced", "--wait=60"]);
+    // The command ends once the agent has acknowledged the policy, which it only writes to a file.
+    const enforced = await plane.ringwall(["mode", "bastion", "enforced", "--wait=60"]);
+    expect(enforced.stderr).toContain("bastion: not enforcing");
     for (const agent of agents) await agent.kill();
 
     await issue("host-offline").getByText("firing").waitFor(WAIT);

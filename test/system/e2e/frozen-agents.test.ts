@@ -93,7 +93,9 @@ it("an agent of schema level 1 is frozen by ordered rules until they go or it is
   const explained = await plane.ringwall(["explain", "10.9.0.1", "old", "5432/tcp", "--json"]);
   expect(explained.stdout).toContain("the agent of old does not support these rules");
 
-  await plane.must(["delete", "ruleset", "keep-lab-out", "--wait=120"]);
+  // The command ends once both agents have acknowledged the policy, which they only write to files.
+  const deleted = await plane.ringwall(["delete", "ruleset", "keep-lab-out", "--wait=120"]);
+  expect(deleted.stderr).toContain("old: not enforcing");
   expect(await old.script("10.8.0.0/14")).not.toContain("10.9.0.0/16");
 
   const again = await apply(GUARDRAIL, "--expect-frozen", "1");

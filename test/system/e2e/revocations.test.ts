@@ -1,9 +1,11 @@
-import { readFileSync, rmSync, writeFileSync } from "node:fs";
+import { readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { FileStore } from "@ringwall/agent";
 import { connectBus, joinHost, pushAccounts } from "@ringwall/bus";
+import { listWorkloads, mayLogIn } from "@ringwall/client";
 import { type Keys, keysIn, parseJoinToken, readRoot } from "@ringwall/keys";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
+import { PatientOperator } from "../../support/plane/patient-operator.ts";
 import { chained } from "../../support/vitest/chained.ts";
 import { LoopbackCluster } from "./loopback-cluster.ts";
 
@@ -35,6 +37,16 @@ describe("revocations on three servers", { timeout: 400_000 }, () => {
     return () => login;
   }
 
+  async function mayWebLogIn(): Promise<boolean> {
+    const admin = await connect(A, keysIn(join(directory, "keys/admin")));
+    try {
+      const { workloads } = await listWorkloads(new PatientOperator(admin), ["web-1"]);
+      return workloads.some((record) => mayLogIn(record, workloads));
+    } finally {
+      await admin.close();
+    }
+  }
+
   async function addAdmin(name: string): Promise<{ key: string; keys: Keys }> {
     const added = await cluster.must(`ringwall operator add ${name} --role admin --json`);
     return { key: JSON.parse(added).key, keys: keysIn(join(shell.home, name)) };
@@ -53,10 +65,18 @@ describe("revocations on three servers", { timeout: 400_000 }, () => {
     const host = await joinAs("web-1");
     const bus = await connect(B, host);
     try {
+      await cluster.must("ringwall keys init keys");
+      const root = join(directory, "keys/root");
+      renameSync(root, `${root}.offline`);
       const later = await cluster.must("ringwall agent revoke web-1");
+      renameSync(`${root}.offline`, root);
+      rmSync(join(shell.home, "keys"), { recursive: true });
+      expect(later).toContain("web-1 can still log in to NATS");
       expect(later).toContain("ringwall agent revoke web-1 --keys KEYS");
       expect(await logIn(B, host)).toBe("accepted");
-      const done = await cluster.must(`ringwall agent revoke web-1 --keys ${KEYS} --json`);
+      expect(await mayWebLogIn()).toBe(true);
+      const done = await cluster.must("cd ringwall-cluster && ringwall agent revoke web-1 --json");
+      expect(await mayWebLogIn()).toBe(false);
       expect(JSON.parse(done)).toMatchObject({ revoked: true, loginRevoked: true });
       await expect.poll(() => bus.connected, WAIT).toBe(false);
     } finally {

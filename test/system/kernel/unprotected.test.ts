@@ -91,7 +91,7 @@ kernelSuite("hosts that are not protected", () => {
       "--expect-closed=1",
       "--wait=60",
     ]);
-    expect(mode.code).toBe(0);
+    expect(mode.code).toBe(7);
     expect(await call(office, web.address(), DEADLINE_MS)).toBe("open");
 
     const readOutputs = async () => ({
@@ -100,14 +100,19 @@ kernelSuite("hosts that are not protected", () => {
       details: await plane.must(["get", "workloads", "web"]),
       matrix: await plane.must(["matrix"]),
       doctor: (await plane.ringwall(["doctor"])).stdout,
-      hostDoctor: await runTool(...cliOn(web, "doctor", "--host")),
+      hostDoctor: await runTool("sh", [
+        "-c",
+        '"$@" || true',
+        "sh",
+        ...cliOn(web, "doctor", "--host").flat(),
+      ]),
       agentStatus: await runTool(...cliOn(web, "agent", "status")),
     });
     const saying = (outputs: Record<string, string>) =>
       Object.keys(outputs).filter((name) => outputs[name]?.includes("not enforcing"));
     const outputs = { log, mode: mode.stderr, ...(await readOutputs()) };
     expect(saying(outputs)).toEqual(Object.keys(outputs));
-    expect(outputs.doctor).toMatch(/^! not enforcing +web: .*\n.*--backend nftables/m);
+    expect(outputs.doctor).toMatch(/^✗ not enforcing +web: .*\n.*--backend nftables/m);
     expect((await lab.json("status")).notEnforcing).toEqual([{ id: "web", cause: "file-backend" }]);
     expect((await lab.json("get workloads")).workloads).toMatchObject([
       { mode: "enforced", state: "SYNCED", notEnforcing: "file-backend" },

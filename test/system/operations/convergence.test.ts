@@ -55,7 +55,7 @@ describe("--wait", () => {
       const { code, stdout, stderr } = await apply(REFUSED_PORT);
       expect(code).toBe(7);
       expect(stderr).toMatch(/db-1: (parked|degraded) \(.*Not supported/);
-      expect(stderr).not.toContain("web-1");
+      expect(stderr).not.toContain("web-1: ");
       expect(stdout).not.toContain("converged");
     }
   });
@@ -95,9 +95,9 @@ describe("--wait", () => {
       code: 7,
       stderr: expect.stringContaining("db-1: offline"),
     });
-    expect(applied.stderr).not.toContain("web-1");
+    expect(applied.stderr).not.toContain("web-1: ");
     expect(await plane.must(["status"])).toContain("2 of 3 agents have acknowledged, 1 offline");
-    const mode = ["mode", "role=web", "visibility", "--expect=1", "--wait=10"];
+    const mode = ["mode", "role=web", "enforced", "--expect=1", "--wait=10"];
     expect(await plane.ringwall(mode)).toMatchObject({
       code: 7,
       stderr: expect.stringContaining("web-1: offline"),

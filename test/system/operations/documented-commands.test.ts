@@ -46,7 +46,7 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
     "test/release/compatibility joins a migrated host",
   "npm run release": "test/release/packages makes a release, too, and installs it",
   "apt install ./ringwall-agent_*.deb": PACKAGES,
-  "ringwall mode host-1 simulation --wait": PACKAGES,
+  "ringwall mode host-1 simulation": PACKAGES,
   "ringwall console": "runs until Ctrl-C; test/system/console starts it, and looks at every page",
   "ssh -L 4280:127.0.0.1:4280 HOST": "needs another machine",
   "console=share":

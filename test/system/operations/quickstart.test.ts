@@ -36,7 +36,7 @@ describe("the quickstart", () => {
     for (const line of block?.text.trim().split("\n") ?? []) {
       const words = line.replace(/#.*/, "").trim().split(/\s+/).slice(2);
       const args = words.map((word) => (word === asked?.name ? file : word));
-      const { code, stdout, stderr } = await plane.spawn(args);
+      const { code, stdout, stderr } = await plane.asTyped(args);
       expect(code, `${line}\n${stdout}${stderr}`).toBe(0);
       printed.push(stdout);
     }

@@ -15,7 +15,10 @@ let commits = 0;
 beforeAll(async () => {
   plane = await ControlPlane.start({ workloads: ["web-1", "web-2"] });
   const estate = join(plane.directory, "db.json");
-  await writeFile(estate, JSON.stringify([{ workload: "db-1", addresses: ["10.30.1.1"] }]));
+  await writeFile(
+    estate,
+    JSON.stringify([{ workload: "db-1", addresses: ["10.30.1.1"], example: true }]),
+  );
   const stateDir = join(plane.directory, "db");
   db = await plane.add("agent", ["--estate", estate, "--state-dir", stateDir, "--backend", "file"]);
   await settle(plane);
@@ -68,7 +71,7 @@ async function expectDbPending(run: () => ReturnType<typeof apply>): Promise<voi
     60_000,
   );
   expect(code, stderr).toBe(7);
-  expect(stderr).not.toContain("web-1");
+  expect(stderr).not.toContain("web-1: ");
 }
 
 describe("--wait, after someone else has committed", { timeout: 240_000 }, () => {
@@ -134,10 +137,16 @@ describe("--wait, after someone else has committed", { timeout: 240_000 }, () =>
   it("counts a workload that never had an agent only if the command commits nothing", async () => {
     const forPrinter = ruleset("for-printer", "printer", 631);
     await plane.must(["apply", "-f", "-"], forPrinter);
+    await plane.must(["mode", "printer", "enforced"]);
     commits += 1;
     const both = `${forPrinter}---\n${forWeb()}`;
     expect(await apply(both, 60)).toMatchObject({ code: 0 });
     expect(await apply(both, 3)).toMatchObject({ code: 7 });
+    await plane.must(["mode", "printer", "visibility", "--wait=60"]);
+    expect(await apply(both, 60)).toMatchObject({
+      code: 0,
+      stderr: expect.stringContaining("not reached 1 unenforced workload: printer"),
+    });
   });
 
   it("fails for a document that a repo has deleted", async () => {

@@ -71,10 +71,11 @@ describe("a store that changes while the services keep running", () => {
     await eventually("db-1 is held", db, (line) => line?.state === "HELD");
     expect(await enforced()).toBe("5433");
 
-    await plane.must(["accept-state", "--expect-commits", "1"]);
+    await plane.must(["accept-state", "--expect-commits", "1", "--wait=120"]);
+    expect(await enforced()).toBe("5432");
     await plane.must(["apply", "-f", "-", "--wait=60"], rules(5434));
-    await plane.must(["doctor"]);
     await plane.synced(WORKLOADS.length);
+    await plane.must(["doctor"]);
     expect(await enforced()).toBe("5434");
     expect((await db())?.acked).toBeGreaterThan(before?.acked ?? Number.POSITIVE_INFINITY);
   });
@@ -90,7 +91,7 @@ describe("a store that changes while the services keep running", () => {
     await eventually("db-1 is held", db, (line) => line?.state === "HELD");
     expect(await enforced()).toBe("5434");
 
-    await plane.must(["accept-state", "--expect-commits", "0"]);
+    await plane.must(["accept-state", "--expect-commits", "0", "--wait=120"]);
     for (const [id, role] of Object.entries(ROLES)) {
       await plane.must(["workload", "admit", id, ...ADMITTED, "app=shop", `role=${role}`]);
     }
@@ -99,8 +100,8 @@ describe("a store that changes while the services keep running", () => {
       return reached.length === WORKLOADS.length;
     });
     await plane.must(["apply", "-f", "-", "--wait=60"], rules(5435));
-    await plane.must(["doctor"]);
     await plane.synced(WORKLOADS.length);
+    await plane.must(["doctor"]);
     expect(await enforced()).toBe("5435");
   });
 

@@ -1,6 +1,7 @@
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import type { CliOptions } from "@ringwall/cli/testing";
+import { eventually } from "@ringwall/testkit";
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from "vitest";
 import { connectOperator } from "../../../packages/operator/cli/src/connection/bus-operator.ts";
 import { runAsAdmin } from "../../support/cli/run-as-admin.ts";
@@ -77,23 +78,27 @@ it("--wait claims no rollout time if the command commits nothing", async () => {
   expect(stdout).toMatch(/^converged: the documents are in force \(waited [\d.]+ s\)$/m);
 });
 
-it("agent revoke names the hosts that still allow the workload, and --wait waits for them", {
+it("agent revoke names the hosts that still allow the workload, and waits for them", {
   tags: "core",
   timeout: 240_000,
 }, async () => {
   const revoke = (...flags: string[]) => plane.ringwall(["agent", "revoke", "web-1", ...flags]);
   plane.process("agent").freeze();
   try {
-    const listed = await revoke("--json");
-    expect(listed.code).toBe(0);
-    expect(JSON.parse(listed.stdout)).toMatchObject({
+    expect(await revoke("--no-wait")).toMatchObject({ code: 0 });
+    // A command that is cut short on a busy machine may name no workload yet.
+    const listed = await eventually(
+      "the command succeeds or names db-1",
+      () => revoke("--json", "--wait=0.5"),
+      ({ code, stdout }) => code === 0 || stdout.includes("db-1"),
+      60_000,
+    );
+    expect(listed.code).toBe(7);
+    expect(JSON.parse(listed.stdout).error.revocation).toMatchObject({
       revoked: true,
       closed: false,
       open: [{ workload: "db-1" }],
     });
-    const waited = await revoke("--wait=0.5");
-    expect(waited.code).toBe(7);
-    expect(waited.stderr).toMatch(/db-1: \w+ \(this host's rules still list the revoked address/);
   } finally {
     plane.process("agent").thaw();
   }
@@ -106,8 +111,11 @@ it("agent revoke names the hosts that still allow the workload, and --wait waits
 it("--wait fails without waiting for a revoked host, until it is deregistered", {
   tags: "core",
 }, async () => {
+  expect(await ringwall("mode role=web simulation --expect=2 --wait=60")).toMatchObject({
+    code: 0,
+  });
   expect(await ringwall("agent revoke web-1 --wait=60")).toMatchObject({ code: 0 });
-  const { code, stderr } = await ringwall("mode role=web visibility --expect=2 --wait=86400");
+  const { code, stderr } = await ringwall("mode role=web enforced --expect=2 --wait=86400");
   expect(stderr).toContain("1 of 2 affected workloads acknowledged it");
   expect(stderr).toContain("web-1: offline (revoked)");
   expect(stderr).toContain("ringwall workload deregister web-1");

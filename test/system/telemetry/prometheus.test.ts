@@ -52,7 +52,7 @@ describe.skipIf(!HAS_PROMETHEUS)("Prometheus with two gateways", { timeout: 360_
 
   beforeAll(async () => {
     const environment = { RINGWALL_HEARTBEAT_MS: "2000" };
-    plane = await ControlPlane.start({ workloads: ["web-1"], environment });
+    plane = await ControlPlane.start({ workloads: ["web-1"], hasRealHosts: true, environment });
     await plane.add("agent-gateway");
     prometheus = await Prometheus.start(
       plane.directory,

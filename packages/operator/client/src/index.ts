@@ -152,8 +152,12 @@ export { shortHex } from "./hex.ts";
 export { findHiddenChanges, findUncoveredFiles } from "./hidden-changes.ts";
 export * from "./history/index.ts";
 export { formatIdList } from "./id-list.ts";
-export { DocumentsWatch } from "./in-force/documents-watch.ts";
+export { type ChangeProgress, type ChangeWatch, isInForce } from "./in-force/change-watch.ts";
+export { CommitWatch } from "./in-force/commit-watch.ts";
 export type { NamedDocuments } from "./in-force/find-lacking.ts";
+export { GenerationWatch } from "./in-force/generation-watch.ts";
+export { ExpiryWatch, RegistryWatch, type RegistryWrite } from "./in-force/registry-watch.ts";
+export type { Lack } from "./in-force/triage.ts";
 export { type OwnUnit, ownUnit, unitPut } from "./inventory-unit.ts";
 export {
   isRevoked,
@@ -166,6 +170,7 @@ export {
   workloadViews,
 } from "./inventory-view.ts";
 export { type LayerName, type LiveFile, layerName, wireLayer } from "./live-file.ts";
+export { mayLogIn } from "./login.ts";
 export { agentFacts, allowingRules, reachabilityOf } from "./matrix-facts.ts";
 export {
   BY_SERVICE,

@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
+import { withoutWait } from "@ringwall/cli/testing";
 import { eventually, freePort } from "@ringwall/testkit";
 import { packagePath } from "../../../../scripts/workspace.ts";
 import { cleanEnvironment } from "../../../support/cli/command.ts";
@@ -25,7 +26,7 @@ const SYNC_DEADLINE_MS = 300_000;
 export interface Release extends AsyncDisposable {
   /** The progress messages of `dev`. */
   readonly steps: readonly string[];
-  /** Runs the release's CLI with `--json` against this control plane. */
+  /** Runs the release's CLI with `--json` against this control plane. A change waits only with `--wait`. */
   read<Result>(...args: readonly string[]): Promise<Result>;
 }
 
@@ -75,7 +76,8 @@ export async function startRelease(
     steps,
     async read<Result>(...command: readonly string[]) {
       const run = promisify(execFile);
-      const { stdout } = await run(process.execPath, [...cli, ...command], { ...options, env });
+      const words = checkout === ROOT ? await withoutWait(command) : command;
+      const { stdout } = await run(process.execPath, [...cli, ...words], { ...options, env });
       const document: Result = JSON.parse(stdout);
       return document;
     },

@@ -36,6 +36,8 @@ it.skipIf(process.getuid?.() !== 0)(
 
     for (const server of site.servers) server.start();
     await site.ready();
-    await site.must(["quarantine", "host-1", "--wait"]);
+    // The command ends once the agent has acknowledged the policy, which it only writes to a file.
+    const { stderr } = await site.ringwall(["quarantine", "host-1", "--wait"]);
+    expect(stderr).toContain("host-1: not enforcing");
   },
 );

@@ -16,7 +16,7 @@ describe.skipIf(NO_BROWSER !== "")("the problems of hosts", () => {
 
   beforeAll(async () => {
     const settings = { "control-plane": { environment: PATIENT } };
-    places = await Places.start({ workloads: ["db-1"], settings });
+    places = await Places.start({ workloads: ["db-1"], hasRealHosts: true, settings });
     await apply(places.plane, VAULTS, allow("vault", 22));
     await places.plane.must(["workload", "admit", "db-1", ...ADMITTED, "role=db"]);
     await places.plane.synced(1);

@@ -1,6 +1,14 @@
+import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { OperatorError } from "@ringwall/basics";
+import { findDefaultKeys } from "@ringwall/installation";
 import { isKeysDirectory, type Root, readRoot } from "@ringwall/keys";
+
+/** Returns those that exist of ./keys and the keys directory of `ringwall server init`, in that order. */
+export function defaultKeysDirectories(): string[] {
+  const installed = findDefaultKeys();
+  return [...(existsSync("keys") ? ["keys"] : []), ...(installed === undefined ? [] : [installed])];
+}
 
 /** Reads the root keys of a keys directory. Throws OperatorError `usage` that says how to provide them. */
 export async function requireRoot(directory: string): Promise<Root> {

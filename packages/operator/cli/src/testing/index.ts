@@ -1,2 +1,3 @@
 export { idleProgram, parseCli } from "./parse-cli.ts";
 export { type CliOptions, type CliResult, runCli } from "./run-cli.ts";
+export { withoutWait } from "./without-wait.ts";

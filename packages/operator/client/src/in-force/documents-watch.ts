@@ -2,6 +2,7 @@ import type { Operator } from "../operator.ts";
 import { listWorkloads } from "../registry.ts";
 import { findLacking, type NamedDocuments } from "./find-lacking.ts";
 import { type Laggard, listLaggards } from "./laggards.ts";
+import type { Lack, Sorted } from "./triage.ts";
 
 /**
  * Follows which workloads lack the documents that a command names, although earlier commits wrote them.
@@ -13,7 +14,7 @@ import { type Laggard, listLaggards } from "./laggards.ts";
  * | the workload | counts if strict | counts otherwise |
  * |---|---|---|
  * | is offline with its latest policy | if the documents concern it | no |
- * | has never had an agent | if the documents concern it | no |
+ * | has never had an agent, or has the file backend | if the documents concern it | no |
  * | has had one, whose last report is lost | always | if the documents concern it |
  */
 export class DocumentsWatch {
@@ -34,16 +35,26 @@ export class DocumentsWatch {
    * Returns the workloads that may lack the documents. Telling which really do takes a rendering of the
    * fleet. With `isPatient` that waits for a later call, if a workload is about to catch up.
    */
-  async lacking(isPatient: boolean): Promise<readonly Laggard[]> {
+  async lacking(
+    isPatient: boolean,
+    sort: (lacks: readonly Lack[]) => Promise<Sorted>,
+  ): Promise<Sorted> {
     const listed = await listLaggards(this.#operator, this.#isStrict);
-    let laggards = listed.filter(({ workload }) => this.#suspects?.has(workload) ?? true);
+    const suspects = listed.filter(({ workload }) => this.#suspects?.has(workload) ?? true);
+    const sorted = await sort(suspects);
+    // Only a check spends a rendering on workloads that can at most cause a warning.
+    const unenforced = this.#isStrict ? sorted.unenforced : [];
+    const counted = new Set([...sorted.pending, ...unenforced].map(({ workload }) => workload));
+    let laggards = suspects.filter(({ workload }) => counted.has(workload));
     const mayCatchUp = isPatient && laggards.some(({ reason }) => reason === "behind");
     if (!this.#isNarrowed && !mayCatchUp) {
       laggards = await this.#narrow(laggards);
       this.#isNarrowed = true;
     }
-    this.#suspects = new Set(laggards.map(({ workload }) => workload));
-    return laggards;
+    const left = new Set(laggards.map(({ workload }) => workload));
+    this.#suspects = left;
+    const isLeft = ({ workload }: Lack) => left.has(workload);
+    return { pending: sorted.pending.filter(isLeft), unenforced: unenforced.filter(isLeft) };
   }
 
   async #narrow(laggards: readonly Laggard[]): Promise<Laggard[]> {

@@ -83,7 +83,8 @@ function isRefusal(error: unknown): boolean {
   return error instanceof OperatorError && !["transport", "interrupted"].includes(error.code);
 }
 
-function contentKey(files: readonly LiveFile[]): string {
+/** Returns a text that is the same for the same files with the same contents. */
+export function contentKey(files: readonly LiveFile[]): string {
   return files
     .map(({ layer, path, sha256 }) => `${layer}/${path} ${toHex(sha256)}`)
     .sort()

@@ -8,6 +8,7 @@ import {
 import { convergenceOf } from "../convergence.ts";
 import type { Operator } from "../operator.ts";
 import { listStatus, NOT_SYNCED, stateName } from "../status.ts";
+import { readRollout } from "./rollout-pages.ts";
 
 /** A workload that may not enforce its latest policy. */
 export interface Laggard extends Pick<MissingAgent, "workload" | "reason" | "detail"> {
@@ -19,7 +20,8 @@ export interface Laggard extends Pick<MissingAgent, "workload" | "reason" | "det
 
 /**
  * Lists the workloads that lack their latest policy, or whose agent cannot vouch for it. With
- * `countsSilent`, an offline workload counts even if it has acknowledged that policy.
+ * `countsSilent`, a workload that is offline or has the file backend counts even if it has acknowledged
+ * that policy.
  */
 export async function listLaggards(operator: Operator, countsSilent: boolean): Promise<Laggard[]> {
   const { converged, missing } = await convergenceOf(operator);
@@ -38,6 +40,11 @@ export async function listLaggards(operator: Operator, countsSilent: boolean): P
   }
   // Another gateway may have answered the list, before it had read the latest versions.
   for (const { workload, reason, detail } of missing) {
+    if (laggards.has(workload)) continue;
+    laggards.set(workload, { workload, reason, detail, inputs: undefined, mayLackRules: true });
+  }
+  const inFiles = countsSilent ? await readRollout(operator, { notEnforcing: true }) : undefined;
+  for (const { workload, reason, detail } of inFiles?.missing ?? []) {
     if (laggards.has(workload)) continue;
     laggards.set(workload, { workload, reason, detail, inputs: undefined, mayLackRules: true });
   }

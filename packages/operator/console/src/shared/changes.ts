@@ -84,7 +84,7 @@ export interface RolloutStage {
   readonly lastMs: number | undefined;
 }
 
-/** A host that lacks a commit, with the reason that `ringwall apply --wait` prints. */
+/** A host that lacks a commit, with the reason that `ringwall apply` prints. */
 export interface MissingHost {
   readonly workload: string;
   readonly reason: string;

@@ -1,6 +1,6 @@
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { runCli } from "@ringwall/cli/testing";
+import { runCli, withoutWait } from "@ringwall/cli/testing";
 import { convergenceOf, type FleetSnapshot, type Operator, readFleet } from "@ringwall/client";
 import {
   BusOperator,
@@ -11,13 +11,17 @@ import { retry, workDirectory } from "./shell.ts";
 
 type Connect = (...args: Parameters<typeof connectOperator>) => Promise<Operator>;
 
-/** Runs the CLI as the admin, in this process to save its start-up. Rejects unless it exits with 0. */
+/**
+ * Runs the CLI as the admin, in this process to save its start-up. Rejects unless it exits with 0. A
+ * change waits only with `--wait`.
+ */
 export function ringwall(...args: readonly string[]): Promise<string> {
   return runWith(connectOperator, args);
 }
 
 async function runWith(connect: Connect, args: readonly string[]): Promise<string> {
-  const { code, stdout, output } = await runCli(args, { environment: process.env, connect });
+  const options = { environment: process.env, connect };
+  const { code, stdout, output } = await runCli(await withoutWait(args), options);
   if (code === 0) return stdout;
   throw new Error(`ringwall ${args.join(" ")} exited with ${code}\n${output}`);
 }

@@ -1,16 +1,17 @@
 import { OperatorError } from "@ringwall/basics";
-import { count, formatIdList, listStatus, unwrapResponse } from "@ringwall/client";
+import { count, formatIdList, GenerationWatch, listStatus, unwrapResponse } from "@ringwall/client";
 import { AgentState, type Inputs, toHex, type WorkloadStatus } from "@ringwall/wire";
 import { Command, Option } from "commander";
 import { type CommandContext, type Session, withSession } from "../../session.ts";
-import { authorOption, readCount } from "../shared/options.ts";
+import { addWaitOptions, authorOption, readCount, type WaitOptions } from "../shared/options.ts";
+import { convergedLines, waitForWrite } from "../shared/wait-for-change.ts";
 import { findEndingQuarantines } from "./accept-state/lost-quarantines.ts";
 import { findRegainedHosts, type RegainedHost } from "./accept-state/regained-access.ts";
 
 /** Keeps the request small. The version-keeper overrules no more commits at once. */
 const MAX_HELD_INPUTS = 4_096;
 
-interface AcceptStateOptions {
+interface AcceptStateOptions extends WaitOptions {
   readonly expectCommits: number;
   readonly expectRegained?: number;
   readonly author?: string;
@@ -18,7 +19,7 @@ interface AcceptStateOptions {
 
 /** `ringwall accept-state`. */
 export function acceptStateCommand(context: CommandContext): Command {
-  return new Command()
+  const accept = new Command()
     .description(
       "Releases a held control plane: accepts the current contents of the streams and gives " +
         "up on the missing data.\nRestore a stream instead if you can.\nRevocations and " +
@@ -36,10 +37,10 @@ export function acceptStateCommand(context: CommandContext): Command {
         "number of revoked or quarantined workloads that may regain access (default: 0)",
       ).argParser(readCount),
     )
-    .addOption(authorOption())
-    .action((options: AcceptStateOptions, command: Command) =>
-      withSession(context, command, (session) => acceptState(session, options)),
-    );
+    .addOption(authorOption());
+  return addWaitOptions(accept).action((options: AcceptStateOptions, command: Command) =>
+    withSession(context, command, (session) => acceptState(session, options)),
+  );
 }
 
 async function acceptState(session: Session, options: AcceptStateOptions): Promise<void> {
@@ -65,12 +66,17 @@ async function acceptState(session: Session, options: AcceptStateOptions): Promi
     quarantined,
     confirmed: confirmedSequence === 0n ? null : confirmedSequence,
   };
-  session.out.result(document, () => [
+  const { out } = session;
+  const lines = [
     `accepted: generation ${document.generation}, head commit ${document.configSequence}`,
     ...(confirmedSequence === 0n ? [] : [`commit ${confirmedSequence} is now confirmed`]),
     ...(quarantined.length === 0 ? [] : [`still quarantined: ${formatIdList(quarantined)}`]),
     ...(released.length === 0 ? [] : [`no longer quarantined: ${released.join(", ")}`]),
-  ]);
+  ];
+  out.lines(out.json ? [] : lines);
+  const watch = new GenerationWatch(operator, document.generation);
+  const converged = await waitForWrite(session, options, watch, "the state is accepted", document);
+  out.result({ ...document, converged }, () => convergedLines(converged));
 }
 
 /** Returns the agents' inputs with the highest registry revision for each commit. */

@@ -1,7 +1,13 @@
-import { count, unwrapResponse } from "@ringwall/client";
+import { count, ExpiryWatch, unwrapResponse } from "@ringwall/client";
 import { presenceName } from "@ringwall/policy";
 import { Command } from "commander";
 import { type CommandContext, type Session, withSession } from "../../session.ts";
+import { addWaitOptions, type WaitOptions } from "../shared/options.ts";
+import { convergedLines, waitForWrite } from "../shared/wait-for-change.ts";
+
+interface LiftOptions extends WaitOptions {
+  readonly reason: string;
+}
 
 /** `ringwall leases show|lift`. */
 export function leasesCommand(context: CommandContext): Command {
@@ -13,17 +19,17 @@ export function leasesCommand(context: CommandContext): Command {
     .summary("count workload leases and show whose expiry is paused")
     .description("Counts workloads by lease, and shows which expiries are frozen.")
     .action((_options: unknown, command: Command) => withSession(context, command, show));
-  leases
+  const lifting = leases
     .command("lift")
     .summary("resume expiry of workloads whose heartbeats stopped")
     .description(
       "Confirms that the workloads with frozen expiries are gone: they expire now and are no " +
         "longer peers. A workload that sends a heartbeat again is restored immediately.",
     )
-    .requiredOption("--reason <text>", "reason, recorded in the registrar's log")
-    .action((options: { reason: string }, command: Command) =>
-      withSession(context, command, (session) => lift(session, options.reason)),
-    );
+    .requiredOption("--reason <text>", "reason, recorded in the registrar's log");
+  addWaitOptions(lifting).action((options: LiftOptions, command: Command) =>
+    withSession(context, command, (session) => lift(session, options)),
+  );
   return leases;
 }
 
@@ -47,15 +53,16 @@ async function show(session: Session): Promise<void> {
   ]);
 }
 
-async function lift(session: Session, reason: string): Promise<void> {
+async function lift(session: Session, options: LiftOptions): Promise<void> {
+  const { out } = session;
   const operator = await session.operator();
-  const { lifted } = unwrapResponse(
+  const { lifted, workloads } = unwrapResponse(
     "lease.lift",
-    await operator.call("lease.lift", {
-      reason,
-    }),
+    await operator.call("lease.lift", { reason: options.reason }),
   );
-  session.out.result({ lifted }, () => [
-    `${count(lifted, "workload")} ${lifted === 1 ? "expires" : "expire"}`,
-  ]);
+  const headline = `${count(lifted, "workload")} ${lifted === 1 ? "expires" : "expire"}`;
+  out.lines(out.json ? [] : [headline]);
+  const watch = new ExpiryWatch(operator, workloads);
+  const converged = await waitForWrite(session, options, watch, "the freeze is lifted", { lifted });
+  out.result({ lifted, converged }, () => convergedLines(converged));
 }

@@ -1,8 +1,6 @@
-import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { OperatorError } from "@ringwall/basics";
 import { count, timeText } from "@ringwall/client";
-import { findDefaultKeys } from "@ringwall/installation";
 import {
   type AuthorScope,
   contextFile,
@@ -23,7 +21,7 @@ import { Command, Option } from "commander";
 import { distributeAccounts } from "../../connection/distribute-accounts.ts";
 import { readAuthorScope, type ScopeOptions } from "../../input/author-scope.ts";
 import { withKeyErrors } from "../../input/key-errors.ts";
-import { notKeysDirectory, requireRoot } from "../../input/root-keys.ts";
+import { defaultKeysDirectories, notKeysDirectory, requireRoot } from "../../input/root-keys.ts";
 import { type CommandContext, type Session, withSession } from "../../session.ts";
 import { readDuration } from "../shared/options.ts";
 
@@ -98,7 +96,7 @@ export function operatorCommand(context: CommandContext): Command {
 }
 
 function resolveKeysDirectory({ keys }: KeysOption): string {
-  return keys ?? (existsSync("keys") ? undefined : findDefaultKeys()) ?? "keys";
+  return keys ?? defaultKeysDirectories()[0] ?? "keys";
 }
 
 async function add(session: Session, name: string, options: AddOptions): Promise<void> {

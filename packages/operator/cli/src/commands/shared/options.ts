@@ -99,12 +99,12 @@ export function ownerOption(
   );
 }
 
-/** `--wait [seconds]`: waits until every affected agent has acknowledged the change. */
+/** `--wait [seconds]`: how long to wait for the hosts. */
 export function waitOption(): Option {
   return new Option(
     "--wait [seconds]",
-    "wait until the documents are in force, even if nothing changed; on timeout, list the " +
-      "pending workloads and exit with 7 (default: 30)",
+    "how long to wait until the change is in force, before listing the hosts that lack it and " +
+      "exiting with 7 (default: 30)",
   ).argParser((text) => {
     if (/^[\d.-]+[a-z]?$/.test(text)) return readSeconds(text);
     throw new InvalidArgumentError("Write seconds, or put --wait after the other arguments.");

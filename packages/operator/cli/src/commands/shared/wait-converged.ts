@@ -1,156 +1,190 @@
 import { setTimeout as delay } from "node:timers/promises";
-import { andMore, messageOf, OperatorError } from "@ringwall/basics";
+import { andMore, OperatorError } from "@ringwall/basics";
 import {
-  convergenceOf,
+  type ChangeProgress,
+  type ChangeWatch,
   count,
-  DocumentsWatch,
-  type NamedDocuments,
-  type Operator,
+  formatIdList,
+  isInForce,
+  type Lack,
+  listServices,
 } from "@ringwall/client";
-import type { ConvergenceResponse, MissingAgent } from "@ringwall/wire";
-import { findRevokedHosts } from "./revoked-hosts.ts";
+import { NOT_ENFORCING_FIX } from "@ringwall/problems";
+import { WaitLine } from "../../output/wait-line.ts";
+import type { Session } from "../../session.ts";
+import type { WaitOptions } from "./options.ts";
 
-/** Timeout in seconds for `--wait` without a value. */
+/** How long a command waits, unless `--wait` has a number. */
 export const DEFAULT_WAIT_SECONDS = 30;
-const POLL_INTERVAL_MS = 150;
+/** The pause between two polls is a tenth of the time so far, within these bounds. */
+const MIN_PAUSE_MS = 5;
+const MAX_PAUSE_MS = 250;
+/** How long a connected workload that does not matter gets to catch up, unless `--wait` has a number. */
+const PATIENCE_MS = 3000;
+/** A wait that lasts longer shows its progress, and checks the services. */
+const SLOW_MS = 1000;
+/** Running services reply within milliseconds. */
+const SURVEY_MS = 150;
 const MAX_PENDING_SHOWN = 50;
-/** How long connected workloads get to catch up, before the CLI works out whether they matter. */
-const PATIENCE_MS = 1000;
 
-/** What a command waits for. */
-export interface WaitTarget {
-  /** The command's own commit, or the head if it has committed nothing. */
-  readonly configSequence: bigint;
-  readonly isOwnCommit: boolean;
-  /** When the commit was sent, or else when the wait began. */
-  readonly sentAtMs: number;
-  readonly documents: NamedDocuments;
-}
-
-/** How far a wait has come. */
-interface Progress
-  extends Pick<ConvergenceResponse, "rendered" | "heldReason" | "agents" | "acked"> {
-  readonly missing: readonly Pick<MissingAgent, "workload" | "reason" | "detail">[];
-  /** True if the workloads are those that lack the documents of earlier commits. */
-  readonly isEarlier?: true;
+/** How a wait has ended. */
+export interface Waited {
+  readonly isInForce: boolean;
+  /** Undefined if the control plane has never answered. */
+  readonly progress: ChangeProgress | undefined;
+  /** Why the last poll failed; empty if it did not. */
+  readonly problem: string;
+  readonly seconds: number;
 }
 
 /**
- * Polls until a command's commit has converged, and no workload lacks the documents that it names.
- * Returns the progress of the commit. Retries while the control plane is unreachable. Throws
- * OperatorError `not-converged` on timeout or `interrupted` on Ctrl-C, listing the pending workloads and
- * their reasons. Gives up early if only revoked hosts and their guests are pending, because they
- * keep their old rules.
+ * Polls until a stored change is in force, the time is up, or the command is interrupted. Returns undefined
+ * with `--no-wait`. Retries while the control plane is unreachable, and ends early once waiting
+ * helps none of the pending workloads. With a number of seconds, it also waits for agents that have
+ * yet to join.
  */
 export async function waitConverged(
-  operator: Operator,
-  target: WaitTarget,
-  seconds: number,
-  interrupted: AbortSignal,
-): Promise<ConvergenceResponse> {
-  const { configSequence, isOwnCommit, sentAtMs, documents } = target;
-  const watch = new DocumentsWatch(operator, documents, !isOwnCommit);
-  // Slow checks around the commit must not use up the timeout.
-  const deadlineMs = performance.now() + seconds * 1_000;
-  let revoked: ReadonlyMap<string, string> | undefined;
-  let state: Progress | undefined;
-  let patientUntilMs: number | undefined;
-  let lastError = "";
-  for (;;) {
-    try {
-      const commit = await convergenceOf(operator, configSequence);
-      state = commit;
-      // Someone else's commit may never converge, and need not.
-      const isReady = isOwnCommit ? commit.converged : commit.rendered && commit.heldReason === "";
-      if (isReady) {
-        state = { ...commit, missing: [], acked: commit.agents, isEarlier: true };
-        patientUntilMs ??= Math.min(performance.now() + PATIENCE_MS, deadlineMs - PATIENCE_MS);
-        const missing = await watch.lacking(performance.now() < patientUntilMs);
-        if (missing.length === 0) return commit;
-        state = { ...state, missing, agents: state.acked + missing.length };
+  session: Session,
+  { wait }: WaitOptions,
+  watch: ChangeWatch,
+  limitSeconds: number = Number.POSITIVE_INFINITY,
+): Promise<Waited | undefined> {
+  if (wait === false) return undefined;
+  const { out, interrupted } = session;
+  const isTimed = typeof wait === "number";
+  const seconds = Math.min(isTimed ? wait : DEFAULT_WAIT_SECONDS, limitSeconds);
+  const timeoutMs = seconds * 1000;
+  const patienceMs = isTimed ? timeoutMs : Math.min(PATIENCE_MS, timeoutMs);
+  const isHopeless = ({ obstacle }: Lack) =>
+    obstacle !== undefined && !(isTimed && obstacle.kind === "no-agent");
+  const startMs = performance.now();
+  const elapsedMs = () => performance.now() - startMs;
+  const line = new WaitLine(session);
+  let progress: ChangeProgress | undefined;
+  let problem = "";
+  let survey: Promise<string[]> | undefined;
+  const show = () =>
+    line.show(
+      `waiting (${Math.floor(elapsedMs() / 1000)} of ${Math.ceil(seconds)} s): ${waitingText(progress)}`,
+    );
+  // A poll can take as long as a request's timeout.
+  const timer = setInterval(show, SLOW_MS);
+  try {
+    for (;;) {
+      const isLast = elapsedMs() >= timeoutMs;
+      try {
+        progress = await watch.poll(elapsedMs() < patienceMs);
+        problem = "";
+        if (isInForce(progress)) break;
+      } catch (error) {
+        if (interrupted.aborted) break;
+        if (!(error instanceof OperatorError) || error.code === "not-converged") throw error;
+        // The change is stored, so no other exit code may suggest that it was refused.
+        problem = error.message;
+        if (error.code !== "transport") break;
       }
-      lastError = "";
-    } catch (error) {
-      const isUnreachable = error instanceof OperatorError && error.code === "transport";
-      if (!isUnreachable && !interrupted.aborted) throw error;
-      lastError = isUnreachable ? messageOf(error) : lastError;
+      const { pending = [] } = problem === "" && progress?.heldReason === "" ? progress : {};
+      const isStuck = pending.length > 0 && pending.every(isHopeless);
+      if (isLast || isStuck || (problem !== "" && elapsedMs() >= timeoutMs)) break;
+      if (elapsedMs() > SLOW_MS) survey ??= findUnreadyServices(session).catch(() => []);
+      const pauseMs = Math.min(Math.max(elapsedMs() / 10, MIN_PAUSE_MS), MAX_PAUSE_MS);
+      await delay(pauseMs, undefined, { signal: interrupted }).catch(() => undefined);
+      if (interrupted.aborted) break;
     }
-    const offline = (state?.rendered ? state.missing : [])
-      .filter(({ reason }) => reason === "offline")
-      .map(({ workload }) => workload);
-    if (offline.length > 0) revoked ??= await findRevokedHosts(operator, offline);
-    const blocked = new Map([...(revoked ?? [])].filter(([id]) => offline.includes(id)));
-    const isBlocked = blocked.size > 0 && blocked.size === pendingCount(state);
-    if (interrupted.aborted || isBlocked || performance.now() >= deadlineMs) {
-      const what = interrupted.aborted ? "interrupted" : "not-converged";
-      const tookMs = performance.now() - sentAtMs;
-      throw notConvergedError(what, target, tookMs / 1_000, state, lastError, blocked);
-    }
-    await delay(POLL_INTERVAL_MS, undefined, { signal: interrupted }).catch(() => undefined);
+  } finally {
+    clearInterval(timer);
+    line.clear();
   }
+  const waited = {
+    isInForce: progress !== undefined && isInForce(progress),
+    progress,
+    problem,
+    seconds: elapsedMs() / 1000,
+  };
+  if (!waited.isInForce) for (const text of (await survey) ?? []) out.warn(text);
+  const unenforced = progress?.unenforced.map(({ workload }) => workload) ?? [];
+  if (unenforced.length > 0) {
+    const who = count(unenforced.length, "unenforced workload");
+    out.warn(`the change has not reached ${who}: ${formatIdList(unenforced)}`);
+  }
+  return waited;
 }
 
-function notConvergedError(
-  code: "interrupted" | "not-converged",
-  { configSequence, isOwnCommit }: WaitTarget,
-  seconds: number,
-  state: Progress | undefined,
-  lastError: string,
-  revoked: ReadonlyMap<string, string>,
+/** Words a warning for each service instance that is not ready, because it can delay a rollout. */
+export async function findUnreadyServices(session: Session): Promise<string[]> {
+  if (session.interrupted.aborted) return [];
+  const services = await listServices(await session.operator(), SURVEY_MS);
+  return services
+    .filter(({ ready }) => !ready)
+    .map(
+      ({ instance, reason }) =>
+        `the change is stored, but may not roll out: ${instance}: ${reason}`,
+    );
+}
+
+/** Returns the error for a change that is not in force, which lists the pending workloads. `what` begins it. */
+export function notConvergedError(
+  { interrupted }: Session,
+  what: string,
+  { progress, problem, seconds }: Waited,
+  data: object = {},
 ): OperatorError {
-  const [host] = revoked.values();
-  const missing = (state?.missing ?? []).map(({ workload, reason, detail }) => ({
-    workload,
-    reason,
-    detail: revocationDetail(workload, revoked.get(workload)) ?? detail,
-  }));
+  const { rendered = false, heldReason = "", pending = [] } = progress ?? {};
+  const missing = pending.map(({ workload, reason, detail }) => ({ workload, reason, detail }));
   const lines = missing
     .slice(0, MAX_PENDING_SHOWN)
     .map(({ workload, reason, detail }) => `${workload}: ${reason}${detail && ` (${detail})`}`);
-  const what = isOwnCommit
-    ? `commit ${configSequence} is stored, but has not converged`
-    : "the documents are stored, but have not converged";
+  const acked = ackedOf(progress);
+  const agents = acked + pending.length;
   return new OperatorError(
-    code,
-    `${what} after ${seconds.toFixed(1)} s: ${formatProgress(state)}${lastError && `; ${lastError}`}`,
+    interrupted.aborted ? "interrupted" : "not-converged",
+    `${what} after ${seconds.toFixed(1)} s: ${progressText(progress)}${problem && `; ${problem}`}`,
     {
-      lines: [...lines, ...andMore(pendingCount(state) - lines.length)],
-      hint:
-        host === undefined
-          ? "`ringwall get workloads` shows the states, `ringwall watch` the progress"
-          : `a revoked host keeps its old rules; rejoin it with \`ringwall token create --id ${host}\`, ` +
-            `or stop its agent and run \`ringwall workload deregister ${host}\``,
-      data: {
-        convergence: {
-          rendered: state?.rendered ?? false,
-          agents: state?.agents ?? 0,
-          acked: state?.acked ?? 0,
-          heldReason: state?.heldReason ?? "",
-          missing,
-        },
-      },
+      lines: [...lines, ...andMore(pending.length - lines.length)],
+      hint: hintFor(pending),
+      data: { ...data, convergence: { rendered, agents, acked, heldReason, missing } },
     },
   );
 }
 
-function pendingCount(state: Progress | undefined): number {
-  return state === undefined ? 0 : state.agents - state.acked;
+/** An agent with the file backend acknowledges what it does not enforce. */
+function ackedOf(progress: ChangeProgress | undefined): number {
+  if (progress === undefined || progress.isEarlier) return progress?.acked ?? 0;
+  const inFiles = progress.pending.filter(({ obstacle }) => obstacle?.kind === "file-backend");
+  return Math.max(0, progress.acked - inFiles.length);
 }
 
-function revocationDetail(workload: string, host: string | undefined): string | undefined {
-  if (host === undefined) return undefined;
-  return host === workload ? "revoked" : `its host ${host} is revoked`;
-}
-
-function formatProgress(state: Progress | undefined): string {
-  if (state === undefined) return "the control plane reported no rollout progress";
-  if (state.heldReason !== "") return `the control plane is held: ${state.heldReason}`;
-  if (state.isEarlier) {
-    return state.missing.length === 0
-      ? "it is not known which workloads lack earlier changes"
-      : `${count(state.missing.length, "workload")} may lack earlier changes`;
+function hintFor(pending: readonly Lack[]): string {
+  const { workload, obstacle } = pending.find((lack) => lack.obstacle !== undefined) ?? {};
+  switch (obstacle?.kind) {
+    case "revoked":
+      return (
+        `a revoked host keeps its old rules; rejoin it with \`ringwall token create --id ${obstacle.host}\`, ` +
+        `or stop its agent and run \`ringwall workload deregister ${obstacle.host}\``
+      );
+    case "no-agent":
+      return `nothing is blocked on ${workload} until its agent joins; \`ringwall token create\` makes a join token`;
+    case "file-backend":
+      return `the agent of ${workload} has the file backend; ${NOT_ENFORCING_FIX}`;
+    case undefined:
+      return "`ringwall get workloads` shows the states, `ringwall watch` the progress";
   }
-  return state.rendered
-    ? `${state.acked} of ${count(state.agents, "affected workload")} acknowledged it`
-    : "the hosts' policies are still being computed";
+}
+
+function waitingText(progress: ChangeProgress | undefined): string {
+  if (!progress?.rendered || progress.heldReason !== "") return progressText(progress);
+  const ids = progress.pending.map(({ workload }) => workload);
+  return `${count(ids.length, "workload")} to go: ${formatIdList(ids)}`;
+}
+
+function progressText(progress: ChangeProgress | undefined): string {
+  if (progress === undefined) return "the control plane reported no rollout progress";
+  const { heldReason, rendered, pending, isEarlier } = progress;
+  if (heldReason !== "") return `the control plane is held: ${heldReason}`;
+  if (!rendered) return "the hosts' policies are still being computed";
+  if (isEarlier) return `${count(pending.length, "workload")} may lack earlier changes`;
+  const acked = ackedOf(progress);
+  return acked === 0
+    ? `it is not in force on ${count(pending.length, "workload")}`
+    : `${acked} of ${count(acked + pending.length, "affected workload")} acknowledged it`;
 }

@@ -144,12 +144,10 @@ function Workload({ answer }: { readonly answer: WorkloadAnswer }) {
           </p>
           <div class="commands">
             {MODES.filter((mode) => mode !== row.mode).map((mode) => (
-              <Command key={mode} command={`mode ${row.id} ${mode} --wait`} />
+              <Command key={mode} command={`mode ${row.id} ${mode}`} />
             ))}
-            <Command command={`label ${row.id} KEY=VALUE --wait`} />
-            <Command
-              command={`quarantine ${row.id}${answer.isQuarantined ? " --release" : ""} --wait`}
-            />
+            <Command command={`label ${row.id} KEY=VALUE`} />
+            <Command command={`quarantine ${row.id}${answer.isQuarantined ? " --release" : ""}`} />
           </div>
         </Section>
       </div>

@@ -1,7 +1,7 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { OperatorError } from "@ringwall/basics";
-import { count } from "@ringwall/client";
+import { count, unwrapResponse } from "@ringwall/client";
 import {
   accountOf,
   contextFile,
@@ -9,29 +9,55 @@ import {
   keysIn,
   MAX_REVOKED_HOST_KEYS,
   planeOf,
+  type Root,
   readContext,
+  readRoot,
   withRevokedHostKeys,
   writeKeys,
 } from "@ringwall/keys";
+import { partitionOf } from "@ringwall/streams";
 import type { RevokeAgentResponse } from "@ringwall/wire";
 import { findContext } from "../../../connection/context.ts";
 import { distributeAccounts } from "../../../connection/distribute-accounts.ts";
-import { requireRoot } from "../../../input/root-keys.ts";
+import { defaultKeysDirectories, requireRoot } from "../../../input/root-keys.ts";
 import type { Session } from "../../../session.ts";
 
+/** Returns the first default keys directory that has the root keys of this control plane. */
+export async function findOwnKeys(session: Session): Promise<string | undefined> {
+  for (const directory of defaultKeysDirectories()) {
+    try {
+      const root = await readRoot(directory);
+      if (root !== undefined && isOwn(session, root)) return directory;
+    } catch {
+      // A folder that nobody has named may hold anything, or be another user's.
+    }
+  }
+  return undefined;
+}
+
+function isOwn({ globals }: Session, root: Root): boolean {
+  const { publicKey } = planeOf(root, globals.prefix).control.key;
+  return publicKey === accountOf(findContext(globals).keys());
+}
+
 /**
- * Revokes a revoked host's keys in NATS, which closes its connections. Throws OperatorError or
+ * Revokes a revoked host's keys in NATS, which closes its connections, and notes that in its record.
+ * Throws OperatorError or
  * KeysError unless every server refuses all of them.
  */
 export async function revokeLogin(
   session: Session,
   directory: string,
+  id: string,
   { keys, sharedWith }: RevokeAgentResponse,
 ): Promise<void> {
   const gateway = gatewayKey(directory);
   // An operator can admit a workload with any public key. The gateways' key would cut off every host.
   const own = keys.filter((key) => key !== gateway);
-  if (own.length > 0) await revokeKeys(session, directory, own);
+  if (own.length > 0) {
+    await revokeKeys(session, directory, own);
+    await recordRefusal(session, id, own);
+  }
   if (sharedWith.length > 0) {
     throw new OperatorError("refused", "other workloads use the same key", {
       lines: sharedWith,
@@ -54,7 +80,7 @@ async function revokeKeys(
   const { globals, out } = session;
   const context = findContext(globals);
   const former = await requireRoot(directory);
-  if (planeOf(former, globals.prefix).control.key.publicKey !== accountOf(context.keys())) {
+  if (!isOwn(session, former)) {
     throw new OperatorError("usage", `${directory} has the keys of another control plane`);
   }
   const nowMs = Date.now();
@@ -66,6 +92,21 @@ async function revokeKeys(
     out.warn(`NATS keeps ${MAX_REVOKED_HOST_KEYS} revoked keys, so ${oldest} can log in again`);
   }
   await distributeAccounts(session, { directory, root, url: context.url });
+}
+
+/** Only warns on failure, because the login has ended all the same. */
+async function recordRefusal(session: Session, id: string, refusedKeys: string[]): Promise<void> {
+  const verb = "agent.revoke";
+  try {
+    const operator = await session.operator();
+    unwrapResponse(
+      verb,
+      await operator.call(verb, { id, refusedKeys }, { partition: partitionOf(id) }),
+    );
+  } catch (error) {
+    if (!(error instanceof OperatorError)) throw error;
+    session.out.warn(`the registry does not know that the login has ended: ${error.message}`);
+  }
 }
 
 function gatewayKey(directory: string): string | undefined {

@@ -60,7 +60,7 @@ function genericCommands(ringwall: string, views: readonly WorkloadView[]): TryC
       : [
           {
             what: "change a mode: report what would be dropped, without dropping it",
-            command: `${ringwall} mode ${label.key}=${label.value} simulation --expect ${alike.length} --wait`,
+            command: `${ringwall} mode ${label.key}=${label.value} simulation --expect ${alike.length}`,
           },
         ]),
     {
@@ -73,12 +73,12 @@ function genericCommands(ringwall: string, views: readonly WorkloadView[]): TryC
 function shopCommands(ringwall: string): TryCommand[] {
   return [
     {
-      what: "change a label: a batch host becomes a web server, its peers follow",
-      command: `${ringwall} label batch-1 role=web --wait`,
+      what: "change a label: a web server becomes a batch host, its peers follow",
+      command: `${ringwall} label web-2 role=batch`,
     },
     {
       what: "change a mode: the cart denies what no rule allows",
-      command: `${ringwall} mode 'role=cart env=prod' enforced --expect 1 --wait`,
+      command: `${ringwall} mode 'role=cart env=prod' enforced --expect 1`,
     },
     {
       what: "explain a denial: staging may not reach production's payments",

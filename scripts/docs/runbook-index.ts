@@ -7,8 +7,8 @@ const GENERATED = /(?<=<!-- generated from the catalogue of problems -->\n).*?(?
 export function withProblemIndex(runbook: string): string {
   if (!GENERATED.test(runbook)) throw new Error("the runbook has lost its generated index");
   const lines = [
-    "| problem | line in `status` | severity | fails | alert |",
-    "|---|---|---|---|---|",
+    "| problem | line in `status` | severity | alert |",
+    "|---|---|---|---|",
     ...Object.values(PROBLEMS).map((type) => row(type, runbook)),
   ];
   return runbook.replace(GENERATED, () => `\n${lines.join("\n")}\n\n`);
@@ -19,12 +19,10 @@ function row(type: ProblemType, runbook: string): string {
   const heading = type.runbook ?? (alert && alertName(alert));
   if (heading !== undefined && !runbook.includes(`\n## ${heading}\n`))
     throw new Error(`the runbook has no heading ${heading}`);
-  const fails = [type.failsCheck && "`--check`", type.failsDoctor && "`doctor`"].filter(Boolean);
   const cells = [
     heading === undefined ? title : `[${title}](#${heading.toLowerCase().replaceAll(" ", "-")})`,
     shownBy === undefined ? `\`${topic}\`` : `${shownBy} only`,
     severity,
-    fails.join(", "),
     alert === undefined ? "" : `\`${alert}\``,
   ];
   return `| ${cells.join(" | ")} |`;

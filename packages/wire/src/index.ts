@@ -95,6 +95,7 @@ export {
   type Tunnel,
   VXLAN_PORTS,
 } from "./node-network.ts";
+export { isPodWithoutAddress } from "./pod-address.ts";
 export { formatProtocolPorts, type ProtocolPorts, parseProtocolPorts } from "./protocol-ports.ts";
 export {
   ipProtocolNumber,

@@ -17,6 +17,8 @@ import {
   type FollowedRoutes,
   type Inputs,
   InputsSchema,
+  type KeylessWorkloads,
+  type LeaseFreeze,
   type MissingPodsStatus,
   MissingPodsStatusSchema,
 } from "@ringwall/wire";
@@ -30,6 +32,7 @@ import { leaseOperations } from "./leases/lease-operations.ts";
 import { EXPIRE_AFTER_MS, type RegistrarEnv, STALE_AFTER_MS } from "./options.ts";
 import { Readiness } from "./readiness.ts";
 import { summarizeRoutes } from "./reads/cluster-policies.ts";
+import { listKeylessWorkloads } from "./reads/keyless-workloads.ts";
 import { REGISTRY_ADVANCED, readOperations } from "./reads/read-operations.ts";
 import { WorkloadWatches } from "./reads/workload-watches.ts";
 import { type LocalRegistry, localRegistry } from "./registry/local-registry.ts";
@@ -183,13 +186,19 @@ export class Registrar implements Reducer {
     readonly missingPods: MissingPodsStatus | undefined;
     readonly followedRoutes: FollowedRoutes | undefined;
     readonly journalProblem: string;
+    readonly leaseFreezes: LeaseFreeze[];
+    readonly keylessWorkloads: KeylessWorkloads | undefined;
   } {
+    const { monotonicMs, wallMs } = this.#moment;
+    const keepsLeases = this.#slots.owned.has(LEASE_SLOT);
     return {
       slots: [...this.#slots.owned].sort(),
       peers: this.#slots.peers,
       inputs: create(InputsSchema, { registryRevision: BigInt(this.#registry.revision) }),
       missingPods: this.#missingPods(),
-      followedRoutes: this.#slots.owned.has(LEASE_SLOT)
+      leaseFreezes: keepsLeases ? this.#leases.report(monotonicMs, wallMs).frozen : [],
+      keylessWorkloads: listKeylessWorkloads(this.#registry),
+      followedRoutes: keepsLeases
         ? summarizeRoutes(this.#registry.cluster, this.#followsCluster)
         : undefined,
       journalProblem: this.#journals.find(({ problem }) => problem !== undefined)?.problem ?? "",

@@ -11,21 +11,23 @@ const MAX_LISTED = 100;
 /** Cached, because finding a reason visits every ruleset. */
 const holdReasons = new WeakMap<Configuration, string>();
 
-/** Summarizes a render for `ringwall status`. Returns undefined if it would not fit in a message. */
+/** Summarizes a render for `ringwall status`. */
 export function renderSummary(
   engine: Engine,
   configuration: Configuration,
   endpointProblems: ReadonlyMap<string, string>,
-): RenderSummary | undefined {
+): RenderSummary {
   const { keptEnforced, routes } = engine;
-  if (keptEnforced.size > MAX_KEPT_ENFORCED) return undefined;
+  const omitsKeptEnforced = keptEnforced.size > MAX_KEPT_ENFORCED;
+  const kept = omitsKeptEnforced ? [] : keptEnforced.values();
   const holdReason = holdReasons.get(configuration) ?? clusterHoldReason(configuration) ?? "";
   holdReasons.set(configuration, holdReason);
   return create(RenderSummarySchema, {
-    keptEnforced: Array.from(keptEnforced.values(), ({ id, declaredMode = "" }) => ({
+    keptEnforced: Array.from(kept, ({ id, declaredMode = "" }) => ({
       workload: id,
       declaredMode,
     })),
+    omitsKeptEnforced,
     followsCluster: followsCluster(configuration),
     clusterHoldReason: holdReason,
     routes: routeProblems(engine),

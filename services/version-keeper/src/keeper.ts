@@ -230,7 +230,16 @@ class Keeper implements ServiceReducer {
     const lostQuarantines = this.#recovery.lostQuarantines.map(({ workload }) => workload);
     const journalProblem = this.#recovery.problem ?? "";
     const { owned, peers } = this.#slots;
-    return { slots: [...owned], peers, inputs, alerts, lostQuarantines, journalProblem };
+    const hasAlertSinks = this.#alerts?.hasSinks === true;
+    return {
+      slots: [...owned],
+      peers,
+      inputs,
+      alerts,
+      hasAlertSinks,
+      lostQuarantines,
+      journalProblem,
+    };
   }
 
   #handleMessage(message: Message): void {

@@ -23,9 +23,6 @@ const issues = (facts: Facts) =>
     (each) => `${each.name} ${each.subject}: ${each.text}`,
   );
 
-const having = (flag: "failsCheck" | "failsDoctor") =>
-  Object.entries(PROBLEMS).flatMap(([name, type]) => (type[flag] ? name : []));
-
 function offline(workload: string, fields: Partial<WorkloadStatus> = {}): WorkloadStatus {
   const behind = { state: AgentState.OFFLINE, session: 1n, headVersion: 2n, ackedVersion: 1n };
   return { ...create(WorkloadStatusSchema, behind), ...fields, workload };
@@ -65,6 +62,14 @@ describe("an offline workload that is behind", () => {
   });
 });
 
+it("a hung instance is critical beside one that answers, unless it only records flows", () => {
+  const hungInstances = ["renderer", "flow-keeper"].map((service) => ({ service, instance: "b" }));
+  expect(issues({ hungInstances })).toEqual([
+    "instance-unready renderer b: connected, but does not answer in time",
+    "flows-unresponsive flow-keeper b: connected, but does not answer in time",
+  ]);
+});
+
 it("sinks without a sender are a problem", () => {
   expect(issues({})).toEqual([]);
   expect(issues({ hasAlertSinks: true })).toEqual([
@@ -100,47 +105,28 @@ it("finds nothing without facts", () => {
 });
 
 describe("what releases promise", () => {
-  it("doctor fails for these problems only", () => {
-    expect(having("failsDoctor")).toEqual([
-      "server-fault",
-      "quorum-lost",
-      "quorum-unknown",
-      "quorum-at-risk",
-      "expired",
-      "held",
-      "service-down",
-      "service-unresponsive",
-      "service-unready",
-      "unsupported-service",
-      "environments",
-      "pods-held",
-      "routes-held",
-    ]);
-  });
-
-  it("status --check fails for these problems only", () => {
-    expect(having("failsCheck")).toEqual([
-      "server-fault",
-      "quorum-lost",
-      "quorum-unknown",
-      "quorum-at-risk",
-      "store-refuses",
-      "held",
-      "service-down",
-      "service-unresponsive",
-      "service-unready",
-      "instance-unready",
-      "unsupported-service",
-      "behind",
-      "silent",
-      "copied",
-      "old-agent",
-      "unfiltered",
-      "degraded",
-      "delayed",
-      "not-enforcing",
-      "agent-held",
-      "unknown",
+  it("doctor and status --check fail for every problem but these", () => {
+    const rows = Object.entries(PROBLEMS);
+    expect(rows.flatMap(([name, { severity }]) => (severity === "warning" ? name : []))).toEqual([
+      "expiring",
+      "flows-unresponsive",
+      "journals",
+      "alert",
+      "waiting",
+      "cluster-policy",
+      "followed-route",
+      "offline",
+      "file-backend",
+      "unsupported-agent",
+      "kept",
+      "route-panicking",
+      "route-fallback",
+      "route-share-refused",
+      "route-slices",
+      "route-oversized",
+      "route-old-agent",
+      "annotation",
+      "refused-row",
     ]);
   });
 

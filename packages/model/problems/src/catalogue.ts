@@ -37,6 +37,11 @@ export function findProblems(facts: Facts): Problem[] {
   });
 }
 
+/** True if the problem makes `doctor` and `status --check` fail. */
+export function isCritical({ type }: Problem): boolean {
+  return type.severity === "critical";
+}
+
 /** A hold makes every agent HELD and services unready. This keeps only their cause. */
 export function withoutEffectsOfHold(problems: readonly Problem[]): Problem[] {
   const isHeld = problems.some(({ name }) => name === "held");

@@ -16,6 +16,12 @@ export interface Facts {
   readonly services?: readonly ServiceStatusResponse[] | undefined;
   /** The services that are connected to NATS, but do not answer. */
   readonly unresponsive?: readonly string[] | undefined;
+  /** The instances that do not answer, although NATS has a connection from them and their peers answer. */
+  readonly hungInstances?:
+    | readonly Pick<ServiceStatusResponse, "service" | "instance">[]
+    | undefined;
+  /** What the reader needs to rule out a critical problem, and could not read. */
+  readonly unread?: readonly string[] | undefined;
   readonly servers?: ServerReport | undefined;
   /** One sentence for each stream that refuses writes. */
   readonly refusedWrites?: readonly string[] | undefined;

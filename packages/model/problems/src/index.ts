@@ -1,6 +1,7 @@
 export { ALERTS, alertName, alertSubjects, type EventName } from "./alerts.ts";
 export {
   findProblems,
+  isCritical,
   PROBLEMS,
   type Problem,
   type ProblemName,

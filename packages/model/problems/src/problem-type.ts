@@ -9,6 +9,7 @@ export interface ProblemType {
   readonly topic: string;
   /** Its subject in `ringwall doctor`, if that is not `topic`. */
   readonly component?: string;
+  /** `doctor` and `status --check` exit with 6 for a critical problem. */
   readonly severity: "critical" | "warning";
   /** What its subjects are, if the console has a screen for them. */
   readonly about?: "workload" | "service";
@@ -21,13 +22,9 @@ export interface ProblemType {
   readonly summarize?: (findings: number) => string;
   /** Its heading in the runbook, if that is not its alert's. */
   readonly runbook?: string;
-  /** Set if `status --check` exits with 6. */
-  readonly failsCheck?: true;
-  /** Set if `doctor` exits with 6. Otherwise it warns. */
-  readonly failsDoctor?: true;
   /** Set if a hold of the control plane causes it. */
   readonly followsHold?: true;
-  /** Set if only this reader has the facts, apart from the alert sender. */
+  /** Set if only this reader has the facts, apart from the alert sender and `status --check`. */
   readonly shownBy?: "doctor" | "console";
 }
 

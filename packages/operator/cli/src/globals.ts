@@ -15,6 +15,8 @@ export interface Globals extends ConnectionFlags {
   readonly colour: boolean;
   /** If false, exit with code 4 instead of retrying a connection or a request. */
   readonly retry: boolean;
+  /** Set by a command that retries a connection or a request for less time than the others. */
+  readonly patienceMs?: number;
 }
 
 const CONNECTION_OPTIONS = [

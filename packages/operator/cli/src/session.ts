@@ -47,10 +47,11 @@ export async function withSession(
   context: CommandContext,
   command: Command,
   work: (session: Session) => Promise<void>,
+  settings?: Pick<Globals, "patienceMs">,
 ): Promise<void> {
   // A package upgrade can remove the file while a command runs, so load it before it is needed.
   await loadFailureReport();
-  const globals = globalsOf(command);
+  const globals = { ...globalsOf(command), ...settings };
   const out = new Out({
     stdout: context.stdout,
     stderr: context.stderr,

@@ -18,6 +18,8 @@ export function serviceFacts(services: readonly ServiceStatusResponse[]): Facts 
     services,
     storeWarnings: services.find(({ storeWarnings }) => storeWarnings.length > 0)?.storeWarnings,
     refusedWrites: [...new Set(services.flatMap(({ refusedWrites }) => refusedWrites))],
+    freezes: services.flatMap(({ leaseFreezes }) => leaseFreezes),
+    hasAlertSinks: services.some(({ hasAlertSinks }) => hasAlertSinks),
   };
 }
 

@@ -51,6 +51,7 @@ export async function readFleetSummary(
       : latestRenderer([...(await listServices(operator)), ...services]);
   const summary = renderer?.renderSummary;
   if (summary === undefined) return scanFleet(operator);
+  if (summary.omitsKeptEnforced) return { ...(await scanFleet(operator)), rendered: summary };
   const kept = summary.keptEnforced
     .map(({ workload, declaredMode }) => ({ id: workload, keptThough: keptReason(declaredMode) }))
     .sort((a, b) => (a.id < b.id ? -1 : 1));

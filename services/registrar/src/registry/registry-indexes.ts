@@ -1,6 +1,6 @@
 import { SortedIds } from "@ringwall/basics";
 import { NAMESPACE_LABEL } from "@ringwall/policy";
-import { memoize, Presence, type WorkloadRecord } from "@ringwall/wire";
+import { isPodWithoutAddress, memoize, Presence, type WorkloadRecord } from "@ringwall/wire";
 import { InvertedIndex } from "./inverted-index.ts";
 import type { StoredWorkload } from "./stored-workload.ts";
 
@@ -20,6 +20,8 @@ export class RegistryIndexes {
   readonly addresses = new InvertedIndex();
   /** Guests by their host, and pods by their node. */
   readonly hosts = new InvertedIndex();
+  /** Enforced workloads without a key, by the workload whose agent would enforce them: their host, or their own id. */
+  readonly enforcers = new InvertedIndex();
   readonly #servers = new InvertedIndex();
   readonly #callers = new InvertedIndex();
   readonly #labels = new InvertedIndex();
@@ -70,6 +72,7 @@ export class RegistryIndexes {
     const [was, is] = [before?.record, after?.record];
     this.addresses.move(id, peerAddresses(was), peerAddresses(is));
     this.hosts.move(id, hostOf(was), hostOf(is));
+    this.enforcers.move(id, enforcerOf(was), enforcerOf(is));
     // Label sets are interned, so an identity comparison is enough.
     if (was?.labels !== is?.labels) this.#labels.move(id, labelTerms(was), labelTerms(is));
     this.#servers.move(id, servedBy(was), servedBy(is));
@@ -87,6 +90,7 @@ export class RegistryIndexes {
     this.ids.clear();
     this.addresses.clear();
     this.hosts.clear();
+    this.enforcers.clear();
     this.#servers.clear();
     this.#callers.clear();
     this.#labels.clear();
@@ -122,6 +126,11 @@ function peerAddresses(record: WorkloadRecord | undefined): readonly string[] {
 function hostOf(record: WorkloadRecord | undefined): readonly string[] {
   const host = record?.node || record?.host;
   return host ? [host] : NONE;
+}
+
+function enforcerOf(record: WorkloadRecord | undefined): readonly string[] {
+  if (record?.enforced !== true || record.keys.length > 0) return NONE;
+  return isPodWithoutAddress(record) ? NONE : [record.host || record.id];
 }
 
 function servedBy(record: WorkloadRecord | undefined): readonly string[] {

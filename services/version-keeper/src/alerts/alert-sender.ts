@@ -118,6 +118,11 @@ export class AlertSender {
     });
   }
 
+  /** True if the configuration has a sink, whichever instance sends the alerts. */
+  get hasSinks(): boolean {
+    return (this.#sinks?.length ?? 0) > 0;
+  }
+
   #start(): void {
     const { context, webhooks } = this.#deps;
     const dispatcher = new SinkDispatcher(

@@ -43,7 +43,9 @@ describe.skipIf(NO_BROWSER !== "")("the problems of certificates", () => {
     await writeCertificate(-DAY_MS / 2);
     // After a restart the sender could not connect. Its open connection outlives the certificate.
     reloadNats();
-    await places.expectProblem("expired", "expired 2");
+    await places.expectProblem("expired", "expired 2", {
+      except: { check: "it cannot connect, and exits with 4" },
+    });
   });
 
   it("none after the renewal", async () => {

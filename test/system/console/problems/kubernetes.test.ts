@@ -55,8 +55,7 @@ describe.skipIf(NO_BROWSER !== "")("the problems of a followed cluster", () => {
 
   it("the registrar may not read network policies", async () => {
     forbid("NetworkPolicy");
-    const except = { check: "it fails, for the pods that this makes DEGRADED" };
-    await places.expectProblem("pods-held", "NetworkPolicy", { except });
+    await places.expectProblem("pods-held", "NetworkPolicy");
     await places.expectProblem("degraded", "pay_stable");
     server.forbidden.clear();
     await places.expectHealthy();

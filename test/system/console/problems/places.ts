@@ -106,7 +106,7 @@ export class Places implements AsyncDisposable {
 
   /**
    * Waits until each place that the catalogue names shows the problem, with its severity, and with
-   * `mention` among its words. No other problem that fails `status --check` may exist, unless this one does.
+   * `mention` among its words. No critical problem may exist, unless this one is critical.
    */
   async expectProblem(name: ProblemName, mention: string, more: Expectation = {}): Promise<void> {
     const type = PROBLEMS[name];
@@ -126,7 +126,7 @@ export class Places implements AsyncDisposable {
       await expect.poll(missing, WAIT).toEqual([]);
     }
     if (shows("doctor")) {
-      const verdict = type.failsDoctor ? "fail" : "warn";
+      const verdict = type.severity === "critical" ? "fail" : "warn";
       await expect.poll(() => this.#doctorLines(verdict), WAIT).toContain(mention);
     }
     if (shows("console")) {
@@ -138,10 +138,11 @@ export class Places implements AsyncDisposable {
     }
     if (type.alert !== undefined && !("alert" in except))
       await expect.poll(() => this.#firing(type.alert), WAIT).toContain(inAlert);
-    if (shows("check")) {
-      const wanted = type.failsCheck
-        ? { code: 6, stdout: expect.stringContaining(inCheck) }
-        : { code: 0 };
+    if (!("check" in except)) {
+      const wanted =
+        type.severity === "critical"
+          ? { code: 6, stdout: expect.stringContaining(inCheck) }
+          : { code: 0 };
       await expect.poll(() => this.check(), WAIT).toMatchObject(wanted);
     }
   }

@@ -1,6 +1,7 @@
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { create, toBinary } from "@bufbuild/protobuf";
+import { listInstances } from "@ringwall/bus/client";
 import { NEEDED_SERVICES } from "@ringwall/problems";
 import { startNats } from "@ringwall/testkit";
 import { ServiceStatusResponseSchema } from "@ringwall/wire";
@@ -73,6 +74,31 @@ describe.skipIf(NO_BROWSER !== "")("the problems of services", () => {
       stderr: expect.stringContaining("flow-keeper old is running unsupported release 0.8.0"),
     });
     old.unsubscribe();
+    await places.expectHealthy();
+  });
+
+  it("a renderer that is ready, but has rendered nothing", async () => {
+    const { plane } = places;
+    const renderer = plane.process("renderer");
+    const { release } = (await listInstances(plane.bus, ["renderer"]))[0] ?? expect.fail();
+    onTestFinished(() => renderer.start());
+    await renderer.stop();
+    const status = create(ServiceStatusResponseSchema, {
+      service: "renderer",
+      instance: "idle",
+      ready: true,
+      environment: "prod",
+      release,
+    });
+    const idle = plane.bus.nc.subscribe(plane.bus.names.api("service.status"), {
+      callback: (_error, message) =>
+        void message.respond(toBinary(ServiceStatusResponseSchema, status)),
+    });
+    onTestFinished(() => idle.unsubscribe());
+    const except = { console: "it shows on each screen what it could not load" };
+    await places.expectProblem("unread", "no renderer has rendered", { except });
+    idle.unsubscribe();
+    renderer.start();
     await places.expectHealthy();
   });
 

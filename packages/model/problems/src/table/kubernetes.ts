@@ -14,7 +14,6 @@ export const KUBERNETES_PROBLEMS = {
       because("pods in scope keep their version, and new ones get none", kubernetes?.heldReason),
     remedy: "fix that cause; the registrar's log has more",
     command: "status",
-    failsDoctor: true,
   },
   "cluster-policy": {
     title: "Network policy",
@@ -33,7 +32,6 @@ export const KUBERNETES_PROBLEMS = {
       because("not followed, so kube-proxy takes their calls", followedRoutes(facts)?.unavailable),
     remedy: "fix that cause; the registrar's log has more",
     command: "status",
-    failsDoctor: true,
   },
   "followed-route": {
     title: "Gateway route",

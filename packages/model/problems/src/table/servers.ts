@@ -11,8 +11,6 @@ const QUORUM = {
   component: "quorum",
   severity: "critical",
   command: "doctor",
-  failsCheck: true,
-  failsDoctor: true,
 } as const;
 
 const EXPIRY = {
@@ -38,8 +36,6 @@ export const SERVER_PROBLEMS = {
     remedy: "repair the server; the fix depends on the kind of fault",
     command: "doctor",
     alert: "server-unhealthy",
-    failsCheck: true,
-    failsDoctor: true,
   },
   "quorum-lost": {
     ...QUORUM,
@@ -72,17 +68,17 @@ export const SERVER_PROBLEMS = {
     title: "Too few replicas",
     topic: "servers",
     component: "quorum",
-    severity: "warning",
+    severity: "critical",
     find: ({ servers }) =>
       quorumFinding(servers, servers?.quorum === "at-risk" && faultyServers(servers).length === 0),
-    remedy: "run `ringwall topology apply --replicas 3`",
+    remedy: "run `ringwall topology apply`",
     command: "doctor",
     runbook: "RingwallQuorumAtRisk",
   },
   "server-unchecked": {
     title: "Server not checked",
     topic: "servers",
-    severity: "warning",
+    severity: "critical",
     find: ({ servers }) =>
       servers?.unchecked.flatMap((part) => single(`not checked: ${part}`)) ?? [],
     remedy: "a fault there would go unnoticed; remove that cause, and check again",
@@ -108,14 +104,12 @@ export const SERVER_PROBLEMS = {
     command: "doctor",
     alert: "store-nearly-full",
     runbook: "RingwallStoreRefuses",
-    failsCheck: true,
   },
   expired: {
     ...EXPIRY,
     title: "Certificate expired",
     severity: "critical",
     find: ({ expiries = [] }) => expiries.filter(({ leftMs }) => leftMs <= 0).map(expiryFinding),
-    failsDoctor: true,
   },
   expiring: {
     ...EXPIRY,

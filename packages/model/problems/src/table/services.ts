@@ -28,7 +28,6 @@ const SERVICE = {
   topic: "services",
   severity: "critical",
   command: "doctor",
-  failsCheck: true,
 } as const;
 
 const UNRESPONSIVE = "connected, but no instance answers in time";
@@ -46,8 +45,6 @@ export const SERVICE_PROBLEMS = {
     remedy: "restore a backup, or run `ringwall accept-state --expect-commits N`",
     command: "doctor",
     alert: "held",
-    failsCheck: true,
-    failsDoctor: true,
   },
   "service-down": {
     ...SERVICE,
@@ -61,7 +58,6 @@ export const SERVICE_PROBLEMS = {
         })),
     remedy: "read its log, and start it",
     runbook: "RingwallServiceDown",
-    failsDoctor: true,
   },
   "service-unresponsive": {
     ...SERVICE,
@@ -70,7 +66,6 @@ export const SERVICE_PROBLEMS = {
       unresponsive.filter(isNeeded).map((name) => ofService(name, UNRESPONSIVE)),
     remedy: OVERLOADED,
     runbook: "RingwallOverloaded",
-    failsDoctor: true,
   },
   "service-unready": {
     ...SERVICE,
@@ -78,13 +73,12 @@ export const SERVICE_PROBLEMS = {
     find: (facts) => unreadyInstances(facts, false),
     remedy: "see the service's /readyz endpoint and its log",
     runbook: "RingwallNotReady",
-    failsDoctor: true,
     followsHold: true,
   },
   "instance-unready": {
     ...SERVICE,
     title: "Instance not ready",
-    find: (facts) => unreadyInstances(facts, true),
+    find: (facts) => [...unreadyInstances(facts, true), ...hungInstances(facts, true)],
     remedy: "see its /readyz endpoint; the service's other instances handle requests meanwhile",
     runbook: "RingwallNotReady",
     followsHold: true,
@@ -100,17 +94,29 @@ export const SERVICE_PROBLEMS = {
       }),
     remedy: "finish the upgrade; the CLI writes nothing until then",
     runbook: "A service or an agent is not supported",
-    failsDoctor: true,
   },
   "flows-unresponsive": {
     title: "Flows not recorded",
     topic: "services",
     severity: "warning",
-    find: ({ unresponsive = [] }) =>
-      unresponsive.filter((name) => !isNeeded(name)).map((name) => ofService(name, UNRESPONSIVE)),
+    find: (facts) => [
+      ...(facts.unresponsive ?? [])
+        .filter((name) => !isNeeded(name))
+        .map((name) => ofService(name, UNRESPONSIVE)),
+      ...hungInstances(facts, false),
+    ],
     remedy: OVERLOADED,
     command: "doctor",
     runbook: "RingwallOverloaded",
+  },
+  unread: {
+    title: "Not checked",
+    topic: "not checked",
+    severity: "critical",
+    find: ({ unread = [] }) => unread.flatMap((text) => single(text)),
+    remedy:
+      "a fault there would go unnoticed; check again, and read the services' logs if this lasts",
+    command: "doctor",
   },
   environments: {
     title: "Mixed environments",
@@ -122,7 +128,6 @@ export const SERVICE_PROBLEMS = {
     },
     remedy: "start every service with the same --env",
     command: "status",
-    failsDoctor: true,
   },
   journals: {
     title: "Journal not kept",
@@ -143,7 +148,8 @@ export const SERVICE_PROBLEMS = {
   alert: {
     title: "Alert",
     topic: "alerts",
-    severity: "critical",
+    // Its cause has a row of its own, which may be only a warning.
+    severity: "warning",
     find: (facts) => alertsOf(facts)?.firing.map((subject) => ({ subject, text: "firing" })) ?? [],
     remedy: "see its section in the runbook; it is resolved some time after its cause has ended",
     command: "status",
@@ -221,6 +227,17 @@ function unreadyInstances({ services = [] }: Facts, hasReadyOne: boolean): Findi
     .map(({ service, instance, reason }) => ({
       subject: `${service} ${instance}`,
       text: `not ready: ${reason}`,
+      component: service,
+    }));
+}
+
+function hungInstances(facts: Facts, areNeeded: boolean): Finding[] {
+  return (facts.hungInstances ?? [])
+    .filter(({ service }) => isNeeded(service) === areNeeded)
+    .map(({ service, instance }) => ({
+      subject: `${service} ${instance}`,
+      text: "connected, but does not answer in time",
+      remedy: OVERLOADED,
       component: service,
     }));
 }

@@ -4,6 +4,7 @@ import { count } from "@ringwall/basics";
 import {
   Absence,
   AgentState,
+  isPodWithoutAddress,
   type NotEnforcingCause,
   StatusReason,
   type WorkloadRecord,
@@ -29,7 +30,7 @@ export const NOT_ENFORCING_REASONS: Readonly<Record<NotEnforcingCause, string>> 
 export const NOT_ENFORCING_FIX = "restart it with --backend nftables";
 
 /** A workload that may allow what its policy denies. */
-const UNSAFE = { severity: "critical", about: "workload", failsCheck: true } as const;
+const UNSAFE = { severity: "critical", about: "workload" } as const;
 
 const START_AGENT = "start its agent, or deregister a retired host";
 const MAY_ALLOW = "may still allow what a commit has closed";
@@ -85,10 +86,9 @@ export const WORKLOAD_PROBLEMS = {
     alert: "host-offline",
   },
   "no-agent": {
+    ...UNSAFE,
     title: "No agent",
     topic: "no agent",
-    severity: "warning",
-    about: "workload",
     find: (facts) =>
       enforcedAndBehind(facts)
         // A host that has a key is expected to connect, and counts as offline.
@@ -268,7 +268,10 @@ interface Behind {
 function enforcedAndBehind({ behind = [], records }: Facts): Behind[] {
   return behind
     .map((status) => ({ status, record: records?.get(status.workload) }))
-    .filter(({ record }) => records === undefined || record?.enforced === true);
+    .filter(
+      ({ record }) =>
+        records === undefined || (record?.enforced === true && !isPodWithoutAddress(record)),
+    );
 }
 
 function missesAgent({ absence }: WorkloadStatus): boolean {

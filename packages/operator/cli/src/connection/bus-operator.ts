@@ -50,6 +50,7 @@ export async function connectOperator(
   out: Pick<Out, "note">,
   signal: AbortSignal,
 ): Promise<BusOperator> {
+  const { patienceMs } = globals;
   const context = findContext(globals);
   const tunnel = await tunnelFor(context.url);
   try {
@@ -58,7 +59,7 @@ export async function connectOperator(
       name: "ringwall-command",
       prefix: globals.prefix,
       failFast: !globals.retry,
-      patienceMs: CONNECT_TIMEOUT_MS,
+      patienceMs: patienceMs ?? CONNECT_TIMEOUT_MS,
       endIfDenied: true,
       signal,
       ...(tunnel && {
@@ -75,7 +76,10 @@ export async function connectOperator(
     void bus.nc.closed().then(() => tunnel?.[Symbol.dispose]());
     // If no server with peers was found, the quorum is gone, and repeating would only delay the error.
     const repeats = globals.retry && hasPeers(bus.nc);
-    return new BusOperator(bus, repeats ? { note: (text) => out.note(text), signal } : undefined);
+    return new BusOperator(
+      bus,
+      repeats ? { note: (text) => out.note(text), signal, patienceMs } : undefined,
+    );
   } catch (error) {
     tunnel?.[Symbol.dispose]();
     throw tunnel?.failure ?? connectFailure(error, context.keys);
@@ -249,7 +253,8 @@ function isUndelivered(error: unknown): boolean {
   return error instanceof BusError && error.code === "no-responders";
 }
 
-function callFailure(verb: string, error: unknown): Error {
+/** Converts the error of a call into an OperatorError with advice. */
+export function callFailure(verb: string, error: unknown): Error {
   if (!(error instanceof BusError)) {
     return new OperatorError("transport", `${verb}: ${messageOf(error)}`, {
       hint: "the CLI and the services may differ in version: see `ringwall doctor`",

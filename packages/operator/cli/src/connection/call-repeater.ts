@@ -30,6 +30,8 @@ export interface RepeaterDeps {
   readonly note: (text: string) => void;
   /** Ends the repetitions. */
   readonly signal: AbortSignal;
+  /** How long a call is repeated, if not until a cluster must have recovered. */
+  readonly patienceMs?: number | undefined;
 }
 
 /** Repeats the calls that are safe to repeat, while a cluster recovers from the loss of a server. */
@@ -56,6 +58,7 @@ export class CallRepeater {
     body: CallRequestInit<Name>,
     options: CallOptions,
   ): Promise<CallResponse<Name>> {
+    const { patienceMs = DEADLINE_MS } = this.#deps;
     const isCommit = verb === "config.commit";
     const request = isCommit ? { ...body, requestId: randomBytes(16) } : body;
     const startMs = performance.now();
@@ -71,7 +74,7 @@ export class CallRepeater {
         const setback = setbackOf(attempt);
         if (setback === undefined || options.once === true) return resultOf(attempt, setbacks);
         setbacks.push(setback);
-        const isOver = performance.now() - startMs > DEADLINE_MS || !mayRepeat(verb, setbacks);
+        const isOver = performance.now() - startMs > patienceMs || !mayRepeat(verb, setbacks);
         this.#failing.set(setbacks, startMs);
         if (isOver || !(await this.#pause(setbacks))) return resultOf(attempt, setbacks);
       }

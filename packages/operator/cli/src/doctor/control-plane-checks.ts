@@ -21,7 +21,12 @@ import type { ConvergenceResponse, ServiceStatusResponse } from "@ringwall/wire"
 import type { BusOperator } from "../connection/bus-operator.ts";
 import { countedNoun } from "../output/counted-noun.ts";
 import { followedRouteStatus } from "../output/followed-routes.ts";
-import { type FleetFacts, readFacts, surveyFacts } from "../problems/read-facts.ts";
+import {
+  type FleetFacts,
+  readFacts,
+  readHealthFacts,
+  surveyFacts,
+} from "../problems/read-facts.ts";
 import type { Survey } from "../survey.ts";
 import { type Check, fail, listed, ok, warn } from "./check.ts";
 import { readGuestChecks } from "./guest-checks.ts";
@@ -78,17 +83,19 @@ export async function inspectControlPlane(
     );
     return { checks, facts, hasOneHost: statuses.filter(({ host }) => host === "").length === 1 };
   } catch (error) {
-    checks.push(
-      error instanceof OperatorError && error.code === "denied"
-        ? warn(
-            "configuration",
-            "not checked: your role may not read it",
-            "run ringwall doctor with the viewer role",
-          )
-        : fail("operations", messageOf(error), "`ringwall status` shows which part fails"),
-    );
+    if (!(error instanceof OperatorError && error.code === "denied"))
+      return { checks: [...checks, failedRead(error)], facts };
   }
-  return { checks, facts };
+  const todo = "run ringwall doctor with the viewer role";
+  checks.push(warn("configuration", "not checked: your role may not read it", todo));
+  return readHealthFacts(operator, survey).then(
+    (health) => ({ checks, facts: health }),
+    (error: unknown) => ({ checks: [...checks, failedRead(error)], facts }),
+  );
+}
+
+function failedRead(error: unknown): Check {
+  return fail("operations", messageOf(error), "`ringwall status` shows which part fails");
 }
 
 /** With one NATS server, a second instance does not help the control plane to survive a failure. */

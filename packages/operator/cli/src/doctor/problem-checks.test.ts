@@ -9,7 +9,7 @@ it("doctor names degraded guests under a subject of their own", () => {
     { ...degraded, workload: "n2", host: "" },
   ];
   expect(problemChecks({ agents })).toMatchObject([
-    { verdict: "warn", subject: "degraded guests", found: "shop_db: why" },
-    { verdict: "warn", subject: "DEGRADED", found: "n2: why" },
+    { verdict: "fail", subject: "degraded guests", found: "shop_db: why" },
+    { verdict: "fail", subject: "DEGRADED", found: "n2: why" },
   ]);
 });

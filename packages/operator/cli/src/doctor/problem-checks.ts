@@ -1,7 +1,12 @@
 /** Formats the catalogue's problems as checks. */
 import { groupBy } from "@ringwall/basics";
-import { type Facts, findProblems, type Problem } from "@ringwall/problems";
-import { groupProblems, headline, type ProblemGroup } from "../problems/problem-groups.ts";
+import { type Facts, findProblems, isCritical, type Problem } from "@ringwall/problems";
+import {
+  groupProblems,
+  headline,
+  type ProblemGroup,
+  withDetails,
+} from "../problems/problem-groups.ts";
 import { type Check, MAX_LISTED } from "./check.ts";
 
 /** Returns a check for each problem that the facts show. */
@@ -31,9 +36,9 @@ export function withProblems(checks: readonly Check[], problems: readonly Proble
 }
 
 function toChecks(problems: readonly Problem[]): Check[] {
-  return [...groupBy(problems, ({ type }) => type)].flatMap(([type, found]) => {
+  return [...groupBy(problems, ({ type }) => type).values()].flatMap((found) => {
     const groups = groupProblems(found);
-    const rest = type.failsDoctor ? [] : groups.splice(MAX_LISTED);
+    const rest = found.some(isCritical) ? [] : groups.splice(MAX_LISTED);
     const checks = groups.map(toCheck);
     const last = checks.at(-1);
     if (last === undefined || rest.length === 0) return checks;
@@ -43,10 +48,9 @@ function toChecks(problems: readonly Problem[]): Check[] {
 }
 
 function toCheck(group: ProblemGroup): Check {
-  const { type, component, details = [], remedy } = group.first;
+  const { type, component, details, remedy } = group.first;
   const subject = component ?? type.component ?? type.topic;
   const subjects = group.subjects.filter((each) => each !== subject);
-  let found = headline({ ...group, subjects });
-  for (const line of details) found += (/[,:]$/.test(found) ? " " : ", ") + line.trim();
-  return { subject, verdict: type.failsDoctor ? "fail" : "warn", found, todo: remedy };
+  const found = withDetails(headline({ ...group, subjects }), details);
+  return { subject, verdict: isCritical(group.first) ? "fail" : "warn", found, todo: remedy };
 }

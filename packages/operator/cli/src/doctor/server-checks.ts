@@ -7,10 +7,7 @@ const SKEW_WARN_MS = 500;
 
 /** Lists the problems of the servers and, for a cluster, the state of its quorum. */
 export function serverChecks({ servers, isClustered }: Survey): Check[] {
-  if (servers === undefined) {
-    const found = "not checked: your role may not, and no version-keeper reports on them";
-    return isClustered ? [warn("servers", found, "ask an admin to run ringwall doctor")] : [];
-  }
+  if (servers === undefined) return [];
   const checks = problemChecks({ servers });
   // A single server has no quorum, and no replicas to compare.
   if (!isClustered) return checks.filter(({ subject }) => subject === "server");

@@ -36,8 +36,7 @@ export function serversJson({ isClustered, servers }: Survey): { servers?: Serve
 
 /** Returns what to say about a cluster's servers besides their problems. */
 export function serverNotes(survey: Survey, problems: readonly Problem[]): string[] {
-  if (!survey.isClustered) return [];
-  if (survey.servers === undefined) return [`not checked: ${UNCHECKED}`];
+  if (!survey.isClustered || survey.servers === undefined) return [];
   const hasProblem = problems.some(
     ({ name, type }) => type.topic === "servers" && name !== "server-unchecked",
   );

@@ -26,3 +26,8 @@ export function headline({ first: { name, type, text }, subjects }: ProblemGroup
   const ids = formatIdList(subjects);
   return type.topic === "routes" ? `${text}: ${ids}` : `${ids}: ${text}`;
 }
+
+/** Joins a problem's text and its further lines into one sentence. */
+export function withDetails(text: string, details: readonly string[] = []): string {
+  return details.reduce((all, line) => all + (/[,:]$/.test(all) ? " " : ", ") + line.trim(), text);
+}

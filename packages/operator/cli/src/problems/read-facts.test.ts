@@ -28,7 +28,7 @@ it("reads a bounded number of offline workloads, and lists them if the registrar
   const facts = await readFacts(
     // Only these two methods are used.
     { call, callAll: async () => [] } as unknown as Operator,
-    { services: [], unresponsive: [], isClustered: false, servers: undefined },
+    { services: [], unresponsive: [], hungInstances: [], isClustered: false, servers: undefined },
     { head: undefined, environment: "", fileCount: 0, hasAlertSinks: false },
     create(ConvergenceResponseSchema, { offline: 100_000 }),
   );
@@ -56,7 +56,7 @@ it.each([
   const { agents } = await readFacts(
     // Only these two methods are used.
     { call, callAll: async () => [] } as unknown as Operator,
-    { services: [], unresponsive: [], isClustered: false, servers: undefined },
+    { services: [], unresponsive: [], hungInstances: [], isClustered: false, servers: undefined },
     { head: undefined, environment: "", fileCount: 0, hasAlertSinks: false },
     create(ConvergenceResponseSchema, { heldReason }),
   );

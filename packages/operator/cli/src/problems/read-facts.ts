@@ -1,8 +1,10 @@
-import { OperatorError } from "@ringwall/basics";
+import { create } from "@bufbuild/protobuf";
+import { count, OperatorError } from "@ringwall/basics";
 import {
   type FleetSummary,
   findNotEnforcing,
   type HeadSummary,
+  latestRenderSummary,
   listStatus,
   listStatusPages,
   listWorkloads,
@@ -18,7 +20,10 @@ import { FAULTY_STATES, type Facts } from "@ringwall/problems";
 import {
   AgentState,
   type ConvergenceResponse,
+  type KeylessWorkloads,
+  type RenderSummary,
   type WorkloadRecord,
+  WorkloadRecordSchema,
   type WorkloadStatus,
 } from "@ringwall/wire";
 import type { Survey } from "../survey.ts";
@@ -36,26 +41,58 @@ export interface FleetFacts extends Facts {
 }
 
 /** Returns the facts that need no further request. */
-export function surveyFacts({ services, unresponsive, servers }: Survey): Facts {
-  return { ...serviceFacts(services), unresponsive, servers };
+export function surveyFacts(survey: Survey): Facts {
+  const { services, unresponsive, hungInstances, servers } = survey;
+  const rendered = latestRenderSummary(services);
+  const heldReason = rendered?.clusterHoldReason ?? "";
+  return {
+    ...serviceFacts(services),
+    ...renderFacts(rendered),
+    kubernetes: rendered?.followsCluster
+      ? { policies: 0, heldReason, problems: [], problemCount: 0 }
+      : undefined,
+    unresponsive,
+    hungInstances,
+    servers,
+    unread: listUnread(survey, rendered),
+  };
 }
 
-/** Reads every fact that the viewer role may. Throws OperatorError. */
+/**
+ * Reads the facts of every critical problem but `expired`, with the rights of the monitor role. Without
+ * a ready gateway the workloads are unknown, and that gateway is the problem. Throws OperatorError.
+ */
+export async function readHealthFacts(operator: Operator, survey: Survey): Promise<Facts> {
+  const { services } = survey;
+  if (!services.some(({ service, ready }) => service === "agent-gateway" && ready))
+    return surveyFacts(survey);
+  const records = (keylessWorkloads(services)?.workloads ?? []).map(({ id, leased }) =>
+    create(WorkloadRecordSchema, { id, leased, enforced: true }),
+  );
+  return {
+    ...surveyFacts(survey),
+    ...workloadFacts(await readSuspectStatuses(operator, services)),
+    // A host that has a key needs no record: the gateway says whether it is enforced.
+    records: new Map(records.map((record) => [record.id, record])),
+  };
+}
+
+/**
+ * Reads every fact that the viewer role may, which includes those of `readHealthFacts`. Throws
+ * OperatorError.
+ */
 export async function readFacts(
   operator: Operator,
   survey: Survey,
   { head, waiting, hasAlertSinks }: HeadSummary,
   { heldReason, offline }: ConvergenceResponse,
+  maxPending?: number,
 ): Promise<FleetFacts> {
   const { services } = survey;
-  const [suspect, absent, fleet, leases] = await Promise.all([
-    readSuspectStatuses(operator, heldReason),
+  const [suspect, absent, fleet] = await Promise.all([
+    readSuspectStatuses(operator, services, heldReason, maxPending),
     offline === 0 ? [] : listStatus(operator, [], [AgentState.OFFLINE], MAX_OFFLINE_CHECKED),
     readFleetSummary(operator, services, head?.inputs?.configSequence ?? 0n).catch(asUnknown),
-    // The slot may be moving to another instance, which starts without a freeze.
-    services.some(({ slots }) => slots.includes("registrar.leases"))
-      ? operator.call("lease.get", {}).catch(asUnknown)
-      : undefined,
   ]);
   const statuses = unique([...suspect, ...absent]);
   const workloads = workloadFacts(statuses);
@@ -63,30 +100,60 @@ export async function readFacts(
   return {
     ...surveyFacts(survey),
     ...workloads,
-    ...renderFacts(fleet?.rendered),
+    ...(fleet?.rendered && {
+      ...renderFacts(fleet.rendered),
+      unread: listUnread(survey, fleet.rendered),
+    }),
+    ...(fleet && { kept: fleet.kept, kubernetes: await readClusterStatus(operator, fleet) }),
     heldReason,
     waiting,
     hasAlertSinks,
     records: await readRecords(operator, behind).catch(asUnknown),
-    kept: fleet?.kept,
-    kubernetes: fleet && (await readClusterStatus(operator, fleet)),
-    freezes: leases?.frozen,
     fleet,
     notEnforcing: findNotEnforcing(statuses),
   };
 }
 
+/** Names the facts that are missing although their service is ready. */
+function listUnread(
+  { services, servers, isClustered }: Survey,
+  rendered: RenderSummary | undefined,
+): string[] {
+  const ready = (name: string) => services.filter((each) => each.ready && each.service === name);
+  const hasCommit = ready("version-keeper").some(({ inputs }) => inputs !== undefined);
+  const keyless = keylessWorkloads(services);
+  const unlisted = keyless === undefined ? 0 : keyless.count - keyless.workloads.length;
+  return [
+    isClustered &&
+      servers === undefined &&
+      "the NATS servers, because no version-keeper reports on them, and your role may not check them",
+    hasCommit &&
+      ready("renderer").length > 0 &&
+      rendered === undefined &&
+      "the routes, because no renderer has rendered a commit",
+    unlisted > 0 && `${count(unlisted, "more enforced workload")} for which no agent can connect`,
+  ].filter((text) => text !== false);
+}
+
+function keylessWorkloads(services: Survey["services"]): KeylessWorkloads | undefined {
+  return services.find((each) => each.ready && each.keylessWorkloads)?.keylessWorkloads;
+}
+
 /**
- * Reads the workloads that are faulty or PENDING, and the hosts whose agent is missing, is unsupported
- * or filters nothing. The monitor role may. Throws OperatorError.
+ * Reads the workloads that are faulty or PENDING, the enforced ones for which no agent can connect, and
+ * the hosts whose agent is missing, is unsupported or filters nothing.
  */
-export async function readSuspectStatuses(
+async function readSuspectStatuses(
   operator: Operator,
+  services: Survey["services"],
   heldReason = "",
+  maxPending?: number,
 ): Promise<WorkloadStatus[]> {
+  const keyless = keylessWorkloads(services)?.workloads.map(({ id }) => id) ?? [];
   const lists = await Promise.all([
     listStatus(operator, [], listedStates(heldReason), MAX_FAULTY_CHECKED),
-    listStatus(operator, [], [AgentState.PENDING], MAX_FAULTY_CHECKED),
+    listStatus(operator, [], [AgentState.PENDING], maxPending),
+    keyless.length === 0 ? [] : listStatus(operator, keyless),
     listStatusPages(operator, { missingAgents: true }),
     listStatusPages(operator, { unsupportedAgents: true }),
     listStatusPages(operator, { notEnforcing: true }),

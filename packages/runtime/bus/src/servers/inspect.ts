@@ -60,15 +60,10 @@ export async function inspectServers(bus: Bus, options: InspectOptions = {}): Pr
 }
 
 /** Gathers the services' statuses for `waitMs`, or until `isComplete`. Throws if that is denied. */
-export async function collectStatuses(
-  bus: Bus,
-  waitMs: number,
-  isComplete: (statuses: readonly ServiceStatusResponse[]) => boolean = () => false,
-): Promise<Answer<ServiceStatusResponse>[]> {
+async function collectStatuses(bus: Bus, waitMs: number): Promise<Answer<ServiceStatusResponse>[]> {
   const answers = await collect(bus, bus.names.api("service.status"), {
     waitMs,
     decode: ({ data }) => readMessage(ServiceStatusResponseSchema, data),
-    isComplete,
   });
   return answers ?? [];
 }

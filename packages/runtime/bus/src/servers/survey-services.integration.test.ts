@@ -5,21 +5,30 @@ import { expect, it, onTestFinished } from "vitest";
 import { connectBus } from "../connection/connect.ts";
 import { awaitSlowServices } from "./survey-services.ts";
 
-it("tells a slow service and a frozen one from one that is down", { timeout: 60_000 }, async () => {
+it("tells slow and frozen instances from those that are down", { timeout: 60_000 }, async () => {
   const nats = await startNats();
   const bus = await connectBus({ ...nats.access, name: "test" });
   onTestFinished(() => bus.close().finally(() => nats.stop()));
-  for (const name of ["slow", "frozen"])
-    bus.nc.subscribe(`$SRV.PING.rw-${name}`, { callback: () => undefined });
-  const status = (service: string) =>
-    toBinary(ServiceStatusResponseSchema, create(ServiceStatusResponseSchema, { service }));
-  bus.nc.subscribe(bus.names.api("service.status"), {
-    callback: (_, message) => {
-      message.respond(status("quick"));
-      setTimeout(() => message.respond(status("slow")), 800);
-    },
+  const serve = (service: string, instance: string, delayMs?: number, peers: string[] = []) => {
+    const status = create(ServiceStatusResponseSchema, { service, instance, ready: true, peers });
+    const ping = `$SRV.PING.rw-${service}`;
+    const answer = toBinary(ServiceStatusResponseSchema, status);
+    for (const subject of [bus.names.api("service.status"), ping, `${ping}.${instance}`]) {
+      bus.nc.subscribe(subject, {
+        callback: (_, message) => {
+          if (delayMs !== undefined) setTimeout(() => message.respond(answer), delayMs);
+        },
+      });
+    }
+  };
+  serve("mixed", "quick", 0, ["slow", "frozen", "gone"]);
+  serve("mixed", "slow", 800);
+  serve("mixed", "frozen");
+  serve("slow", "only", 800);
+  serve("frozen", "only");
+  expect(await awaitSlowServices(bus, ["down", "frozen", "mixed", "slow"])).toMatchObject({
+    services: [{ instance: "quick" }, { instance: "slow" }, { service: "slow" }],
+    unresponsive: ["frozen"],
+    hungInstances: [{ service: "mixed", instance: "frozen" }],
   });
-  const { services, unresponsive } = await awaitSlowServices(bus, [], ["down", "frozen", "slow"]);
-  expect(services.map(({ service }) => service)).toEqual(["quick", "slow"]);
-  expect(unresponsive).toEqual(["frozen"]);
 });

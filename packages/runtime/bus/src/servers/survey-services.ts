@@ -1,49 +1,99 @@
-import type { ServiceStatusResponse } from "@ringwall/wire";
+import { setTimeout as sleep } from "node:timers/promises";
+import { createInbox } from "@nats-io/nats-core";
+import { messageOf } from "@ringwall/basics";
+import {
+  readMessage,
+  type ServiceStatusResponse,
+  ServiceStatusResponseSchema,
+} from "@ringwall/wire";
 import type { Bus } from "../connection/connect.ts";
+import { BusError, isDenied } from "../errors.ts";
 import { collect } from "./collect.ts";
-import { collectStatuses } from "./inspect.ts";
 
-/** How long a service that is connected to NATS gets to answer. */
+/** How long an instance that is connected to NATS gets to answer. */
 export const SLOW_SERVICE_WAIT_MS = 5000;
+/** The time for an instance that has just started, and that its peers do not know yet. */
+const NEW_INSTANCE_WAIT_MS = 20;
+/** An instance that is not ready may know none of its peers, so they get this long. */
+const UNKNOWN_PEERS_WAIT_MS = 300;
 
-/** The services' answers, and why the other services gave none. */
+/** The services' answers, and who gave none although NATS has a connection from them. */
 export interface ServiceSurvey {
+  /** Sorted by service and instance. */
   readonly services: readonly ServiceStatusResponse[];
-  /** The services that did not answer in time, although NATS has a connection from them. */
+  /** The services of which no instance answered in time. */
   readonly unresponsive: readonly string[];
+  /** The instances of the other services that did not. */
+  readonly hungInstances: readonly Pick<ServiceStatusResponse, "service" | "instance">[];
 }
 
 /**
- * Adds the slow services to the answers of a short wait. NATS says at once that nobody subscribes to a
- * service's discovery subject, so a service that is down costs no time.
+ * Returns the status of every running instance of `services`, as soon as none can be missing. Each
+ * instance names its peers, and NATS says at once if a service or a peer has no connection. Throws
+ * BusError `denied` or `no-responders`.
  */
 export async function awaitSlowServices(
   bus: Bus,
-  quick: readonly ServiceStatusResponse[],
-  expected: readonly string[],
+  services: readonly string[],
+  waitMs: number = SLOW_SERVICE_WAIT_MS,
 ): Promise<ServiceSurvey> {
-  const lacking = (statuses: readonly ServiceStatusResponse[], names: readonly string[]) =>
-    names.filter((name) => statuses.every(({ service }) => service !== name));
-  const missing = lacking(quick, expected);
-  const connections = await Promise.all(missing.map((name) => isConnected(bus, name)));
-  const slow = missing.filter((_, index) => connections[index]);
-  if (slow.length === 0) return { services: quick, unresponsive: [] };
-  const answers = await collectStatuses(
-    bus,
-    SLOW_SERVICE_WAIT_MS,
-    (statuses) => lacking(statuses, slow).length === 0,
-  );
-  const key = ({ service, instance }: ServiceStatusResponse) => `${service} ${instance}`;
-  const byKey = new Map(
-    [...quick, ...answers.map(({ value }) => value)].map((each) => [key(each), each]),
-  );
-  const services = [...byKey.values()].sort((a, b) => (key(a) < key(b) ? -1 : 1));
-  return { services, unresponsive: lacking(services, slow) };
+  const statuses: ServiceStatusResponse[] = [];
+  const connected: string[] = [];
+  const connectedPeers: { service: string; instance: string }[] = [];
+  const inbox = createInbox(bus.inboxPrefix);
+  const subscription = bus.nc.subscribe(inbox, {
+    callback: (error, { data }) => {
+      // The notice that nobody subscribes has no payload.
+      if (error !== null || data.length === 0) return;
+      const status = readMessage(ServiceStatusResponseSchema, data);
+      if (status !== undefined) statuses.push(status);
+    },
+  });
+  try {
+    bus.nc.publish(bus.names.api("service.status"), undefined, { reply: inbox });
+    const awaitService = async (name: string): Promise<void> => {
+      if (await ping(bus, name, waitMs)) connected.push(name);
+      const own = statuses.filter(({ service }) => service === name);
+      const peers = new Set(own.flatMap((status) => status.peers));
+      await Promise.all([
+        ...[...peers].map(async (instance) => {
+          if (await ping(bus, `${name}.${instance}`, waitMs))
+            connectedPeers.push({ service: name, instance });
+        }),
+        own.every(({ ready }) => ready) || sleep(UNKNOWN_PEERS_WAIT_MS),
+      ]);
+    };
+    await Promise.all([...services.map(awaitService), sleep(NEW_INSTANCE_WAIT_MS)]);
+    const answered = new Set(statuses.map(keyOf));
+    return {
+      services: statuses.sort((a, b) => (keyOf(a) < keyOf(b) ? -1 : 1)),
+      unresponsive: services.filter(
+        (name) => connected.includes(name) && statuses.every(({ service }) => service !== name),
+      ),
+      hungInstances: connectedPeers.filter((peer) => !answered.has(keyOf(peer))),
+    };
+  } catch (error) {
+    const message = `the services could not be listed: ${messageOf(error)}`;
+    throw new BusError(isDenied(error) ? "denied" : "no-responders", message, { cause: error });
+  } finally {
+    subscription.unsubscribe();
+  }
 }
 
-async function isConnected(bus: Bus, service: string): Promise<boolean> {
-  const subject = `$SRV.PING.${bus.names.prefix}-${service}`;
-  const options = { waitMs: 500, decode: () => true, isComplete: () => true };
-  // A user who may not ask cannot rule out a slow service.
-  return (await collect(bus, subject, options).catch(() => [])) !== undefined;
+function keyOf({ service, instance }: Pick<ServiceStatusResponse, "service" | "instance">): string {
+  return `${service} ${instance}`;
+}
+
+/**
+ * Returns false if NATS has no connection from the target. An instance handles requests in order, so its
+ * status has arrived when it answers this.
+ */
+async function ping(bus: Bus, target: string, waitMs: number): Promise<boolean> {
+  const subject = `$SRV.PING.${bus.names.prefix}-${target}`;
+  const answers = await collect(bus, subject, {
+    waitMs,
+    decode: () => true,
+    isComplete: () => true,
+  });
+  return answers !== undefined;
 }

@@ -6,6 +6,8 @@ import type {
   EnforcedQuarantine,
   FollowedRoutes,
   Inputs,
+  KeylessWorkloads,
+  LeaseFreeze,
   MissingPodsStatus,
   RenderSummary,
   ServerReport,
@@ -59,6 +61,9 @@ export interface ServiceReducer extends Reducer {
     readonly heldQuarantines?: EnforcedQuarantine[];
     readonly lostQuarantines?: string[];
     readonly journalProblem?: string;
+    readonly leaseFreezes?: LeaseFreeze[];
+    readonly keylessWorkloads?: KeylessWorkloads | undefined;
+    readonly hasAlertSinks?: boolean;
   };
 }
 

@@ -15,7 +15,9 @@ import {
 import {
   adviceForHold,
   type ClusterStatus,
+  findDownServices,
   findProblems,
+  isCritical,
   NOT_ENFORCING_REASONS,
   type Problem,
   type ProblemName,
@@ -54,6 +56,12 @@ import { remedyLine, type StatusLine, statusLines } from "./status/status-lines.
 
 const TITLE_WIDTH = 15;
 
+/** Other commands wait for the end of an outage. This one is asked whether there is one. */
+const PATIENCE_MS = 2000;
+
+/** The services without which `status` can read nothing but the others' answers. */
+const READ_SERVICES: readonly string[] = ["version-keeper", "agent-gateway"];
+
 /** `ringwall status`. */
 export function statusCommand(context: CommandContext): Command {
   return new Command()
@@ -61,19 +69,18 @@ export function statusCommand(context: CommandContext): Command {
       "Shows who you are, every service instance, the head of the configuration, whether it has converged, " +
         "the number of agents in each state, and each problem with its remedy.",
     )
-    .option(
-      "--check",
-      "exit with 6 if a service or server is unhealthy, or if a workload may not enforce its latest policy",
-    )
+    .option("--check", "exit with 6 if there is a critical problem; works with the monitor role")
     .action((options: { readonly check?: boolean }, command: Command) =>
-      withSession(context, command, options.check === true ? checkStatus : status),
+      withSession(context, command, options.check === true ? checkStatus : status, {
+        patienceMs: PATIENCE_MS,
+      }),
     );
 }
 
 async function status(session: Session): Promise<void> {
   const found = await survey(session);
   const { services, unresponsive } = found;
-  const faults = findProblems(surveyFacts(found)).filter(({ type }) => type.failsCheck);
+  const faults = findProblems(surveyFacts(found)).filter(isCritical);
   const lines = faults.filter(({ type }) => type.topic === "servers").map(problemSentence);
   if (services.length === 0) {
     const isRunning = lines.length > 0 || unresponsive.length > 0;
@@ -82,6 +89,13 @@ async function status(session: Session): Promise<void> {
       hint: isRunning
         ? "see `ringwall doctor`"
         : "start it (`ringwall dev`), or check --context and --prefix",
+    });
+  }
+  const lacking = findDownServices(services).filter((name) => READ_SERVICES.includes(name));
+  if (lacking.length > 0) {
+    throw new OperatorError("transport", `no ${lacking.join(" and no ")} is responding`, {
+      lines: faults.map(problemSentence),
+      hint: "see `ringwall doctor`",
     });
   }
   await showStatus(session, found).catch((error: unknown) => {
@@ -98,7 +112,7 @@ async function showStatus(session: Session, found: Survey): Promise<void> {
   const tree = await readHeadSummary(operator);
   const sequence = tree.head?.inputs?.configSequence ?? 0n;
   const [agents, convergence] = await Promise.all([countStates(operator), convergenceOf(operator)]);
-  const facts = await readFacts(operator, found, tree, convergence);
+  const facts = await readFacts(operator, found, tree, convergence, MAX_FAULTY_CHECKED);
   const { fleet, kubernetes, notEnforcing } = facts;
   const problems = withoutEffectsOfHold(findProblems(facts));
   const having = (name: ProblemName) => problems.filter((problem) => problem.name === name);

@@ -1,5 +1,5 @@
 import { failure, messageOf, OperatorError, success } from "@ringwall/basics";
-import { isClustered, readExpiries } from "@ringwall/bus/client";
+import { isClustered } from "@ringwall/bus/client";
 import { latestServerReport } from "@ringwall/client";
 import { accountOf } from "@ringwall/keys";
 import { findProblems, withoutEffectsOfHold } from "@ringwall/problems";
@@ -7,7 +7,6 @@ import { Command } from "commander";
 import { connectOperator } from "../../connection/bus-operator.ts";
 import { parseClusterUrl } from "../../connection/cluster-url.ts";
 import { findContext } from "../../connection/context.ts";
-import { withNatsUrl } from "../../connection/open-tunnel.ts";
 import { surveyServices } from "../../connection/survey-services.ts";
 import { busChecks } from "../../doctor/bus-checks.ts";
 import { type Check, fail, forOneHost, type Verdict } from "../../doctor/check.ts";
@@ -26,6 +25,7 @@ import { serverChecks } from "../../doctor/server-checks.ts";
 import { EXIT_CODES, ExitStatus } from "../../errors.ts";
 import { foldLine } from "../../output/fold-line.ts";
 import type { Out } from "../../output/out.ts";
+import { readContextExpiries } from "../../problems/read-expiries.ts";
 import { type CommandContext, type Session, withSession } from "../../session.ts";
 import { inspectIfAllowed } from "../../survey.ts";
 import { cliVersion } from "../other/version.ts";
@@ -38,7 +38,7 @@ export function doctorCommand(context: CommandContext): Command {
         "durability, streams, each server and the quorum, expiry of certificates and of your credentials) and the control " +
         "plane (services, versions, configuration, agents). If that runs in Kubernetes, it also " +
         "checks admission webhooks and access to NATS. In that case, or without CAP_NET_ADMIN, it skips this host unless it has an agent." +
-        "\nExits with 6 if a check fails. Unless the services have it, set " +
+        "\nExits with 6 if a check fails, as it does for every critical problem. Unless the services have it, set " +
         "RINGWALL_NATS_MONITOR_URL to the server's monitoring endpoint.",
     )
     .option("--host", "check only this machine, not the control plane")
@@ -63,14 +63,8 @@ async function doctor(session: Session, hostOnly: boolean): Promise<void> {
     ...(hasOneHost ? ofFleet.map(forOneHost) : ofFleet),
     ...(remote?.cluster ? await kubernetesChecks(remote.cluster) : []),
   ];
-  if (!hostOnly) {
-    // Needs no login, so it also explains a connection that failed.
-    const context = findContext(session.globals);
-    const expiries = await withNatsUrl(context.url, (url) =>
-      readExpiries({ ...context, url }, session.interrupted),
-    ).catch(() => []);
-    checks.push(...expiryChecks(expiries, Date.now()));
-  }
+  // This also explains a connection that failed.
+  if (!hostOnly) checks.push(...expiryChecks(await readContextExpiries(session), Date.now()));
   const count = (verdict: Verdict) => checks.filter((check) => check.verdict === verdict).length;
   const counts = { ok: count("ok"), warn: count("warn"), fail: count("fail") };
   out.result(
@@ -100,9 +94,9 @@ async function remoteChecks({
     const asked = await surveyServices(operator, bus).then(success, (error: unknown) =>
       failure(messageOf(error)),
     );
-    const { services = [], unresponsive = [] } = asked.ok ? asked.value : {};
+    const { services = [], unresponsive = [], hungInstances = [] } = asked.ok ? asked.value : {};
     const servers = inspection?.report ?? latestServerReport(services);
-    const survey = { services, unresponsive, servers, isClustered: hasCluster };
+    const survey = { services, unresponsive, hungInstances, servers, isClustered: hasCluster };
     const reports = services.flatMap(({ store }) => store ?? []);
     const url = context.environment.RINGWALL_NATS_MONITOR_URL;
     const expected = { version: cliVersion(), environment: globals.environment };
@@ -122,7 +116,9 @@ async function remoteChecks({
           facts: {},
         };
     // The checks of NATS have the servers' problems, and an admin's more precise measure of the store.
-    const hasRoom = ofNats.every(({ subject, verdict }) => subject !== "room" || verdict === "ok");
+    const hasRoom = ofNats.every(
+      ({ subject, verdict }) => subject !== "room" || verdict !== "fail",
+    );
     const problems = withoutEffectsOfHold(findProblems(facts)).filter(
       ({ name, type }) => type.topic !== "servers" && (hasRoom || name !== "store-full"),
     );

@@ -97,9 +97,13 @@ describe("verdicts that depend on agent reports", () => {
     await plane.stop(["agent-gateway"]);
     expect(await json("explain", "web-1", "db-1", "22/tcp")).toMatchObject({
       alwaysAccept: null,
-      notes: [expect.stringContaining("unknown for db-1")],
+      mayPass: true,
+      notes: [expect.stringContaining("unknown for db-1"), expect.stringContaining("no gateway")],
     });
-    expect(await plane.must(["test"])).toContain("always-accept ports are unknown for 2 workloads");
+    expect((await plane.ringwall(["test"])).code).toBe(4);
+    expect(await plane.must(["test", "--rules-only"])).toContain(
+      "always-accept ports are unknown for 2 workloads",
+    );
     await plane.must(["apply", "-f", "-"], ruleset('"5432", "5433"'));
     await plane.startAll();
   });

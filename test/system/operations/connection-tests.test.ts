@@ -77,7 +77,11 @@ describe("connection tests", () => {
   it("are checked even if no host is enforced, and an override is recorded in the history", {
     tags: "core",
   }, async () => {
-    expect(await plane.must(["test"])).toContain("2 tests: all passed");
+    expect(await plane.must(["test", "--rules-only"])).toContain("2 tests: all passed");
+    expect(await plane.ringwall(["test"])).toMatchObject({
+      code: 1,
+      stdout: expect.stringMatching(/db-1 is in visibility mode; the test passes once 1 workload/),
+    });
     const expects = (verdict: string) =>
       plane.ringwall(["explain", "web-1", "db-1", "22/tcp", "--expect-verdict", verdict]);
     expect((await expects("allowed")).code).toBe(0);
@@ -85,7 +89,7 @@ describe("connection tests", () => {
     const why = ["--override", "until the move is over"];
     await plane.must(["apply", "-f", "-", ...why], ruleset(22));
     expect(await plane.must(["history"])).toContain("(override: until the move is over)");
-    expect((await plane.ringwall(["test"])).code).toBe(1);
+    expect((await plane.ringwall(["test", "--rules-only"])).code).toBe(1);
   });
 
   it("cover outbound rules, as do explain, matrix, plan and lint", async () => {

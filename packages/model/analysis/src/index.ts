@@ -1,6 +1,6 @@
 export { type FailedTest, failedTests } from "./connection-tests/failed-tests.ts";
 export { surelyPassesTests } from "./connection-tests/passes-tests.ts";
-export { testFindings } from "./connection-tests/test-findings.ts";
+export { liveTestFindings, testFindings } from "./connection-tests/test-findings.ts";
 export { type Callers, hostRoute, type PrefixPart } from "./connections/address-classes.ts";
 export { FleetTooLargeError, hasOutboundRules } from "./connections/compared-fleet.ts";
 export { hasInterfaceRules, hasRuleForName } from "./connections/conditions.ts";
@@ -68,6 +68,7 @@ export {
   detailOf,
   hasNeverEnforced,
   hostOf,
+  isDelayed,
   isEnforcementUnknown,
   notEnforcedReason,
   sharedNodeOf,

@@ -170,6 +170,7 @@ export {
   workloadViews,
 } from "./inventory-view.ts";
 export { type LayerName, type LiveFile, layerName, wireLayer } from "./live-file.ts";
+export { runLiveTests } from "./live-tests.ts";
 export { mayLogIn } from "./login.ts";
 export { agentFacts, allowingRules, reachabilityOf } from "./matrix-facts.ts";
 export {

@@ -1,4 +1,5 @@
 /** Turns the API's answers into the facts of the catalogue of problems. */
+import { isDelayed } from "@ringwall/analysis";
 import { type Facts, isOfflineAndBehind } from "@ringwall/problems";
 import {
   Absence,
@@ -39,7 +40,9 @@ export function workloadFacts(statuses: readonly WorkloadStatus[]): Facts {
       const isEnforced = absence !== Absence.NOT_ENFORCED;
       return { id: status.workload, isEnforced, detail: status.detail };
     }),
-    delayed: statuses.filter(isDelayed).map(({ workload, detail }) => ({ id: workload, detail })),
+    delayed: statuses
+      .filter((status) => isDelayed(status) && mayBeEnforced(status.mode))
+      .map(({ workload, detail }) => ({ id: workload, detail })),
     unsupportedAgents: statuses
       // A host without a key cannot connect, so there is nothing to upgrade.
       .filter((status) => isUnsupportedAgent(status) && status.absence !== Absence.EXPECTED)
@@ -55,13 +58,6 @@ export function workloadFacts(statuses: readonly WorkloadStatus[]): Facts {
         isEnforced: failsToEnforce(facts, mode),
       })),
   };
-}
-
-/** A push that is on its way has no detail. A guest often waits a moment for its next instance. */
-function isDelayed(status: WorkloadStatus): boolean {
-  const { state, host, detail, headVersion, mode } = status;
-  const isWaiting = state === AgentState.PENDING && host === "" && detail !== "";
-  return isWaiting && headVersion > 0n && mayBeEnforced(mode);
 }
 
 /** A gateway knows the mode only of a policy that it has loaded. */

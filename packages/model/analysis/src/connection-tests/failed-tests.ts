@@ -14,6 +14,7 @@ import { type GuestCase, GuestCases, type GuestCause } from "./guest-cases.ts";
 import { SiteReach } from "./site-reach.ts";
 import type { TestPart } from "./test-part.ts";
 import { type Destination, isAddressParty, type SourceGroup, TestParties } from "./test-parties.ts";
+import { unenforcedReason } from "./unenforced.ts";
 import { type Check, type Violation, violations } from "./violations.ts";
 
 /** One failed assertion of a connection test. */
@@ -40,6 +41,8 @@ export interface FailedTest {
   };
   /** Present if the assertion fails only because of what happens to a guest's packets. */
   readonly cause?: GuestCause;
+  /** The workloads that must enforce their rules for the assertion to hold, each with why it does not. */
+  readonly unenforced?: ReadonlyMap<string, string>;
   /** False if the assertion also failed before the change. */
   readonly isNew: boolean;
 }
@@ -63,17 +66,19 @@ type Failure = Omit<FailedTest, "document" | "test">;
  * causes. The model's always-accept ports count as allowed inbound, and its always-send ports as
  * allowed outbound where a test expects a denial. A guest accepts everything from its host, and a
  * host-network pod counts as its node. An assertion must also hold for the `GuestCases`. A
- * connection passes if it does through some interface.
+ * connection passes if it does through some interface. With `needsEnforcement`, only the rules of a
+ * workload that is known to enforce them prove a denial.
  */
 export function failedTests(
   configuration: Configuration,
   workloads: readonly WorkloadSpec[],
   before?: Configuration,
   model: FleetModel = RULES_ONLY,
+  needsEnforcement = false,
 ): readonly FailedTest[] {
   const documents = configuration.connectionTests ?? [];
   if (documents.every(({ tests }) => tests.length === 0)) return [];
-  const evaluator = new TestEvaluator(configuration, workloads, before, model);
+  const evaluator = new TestEvaluator(configuration, workloads, before, model, needsEnforcement);
   return documents.flatMap(({ tests }, document) =>
     tests.flatMap((test, at) =>
       evaluator.evaluate(test).map((failure) => ({ document, test: at, ...failure })),
@@ -92,12 +97,15 @@ class TestEvaluator {
   readonly #known: ReadonlySet<string>;
   readonly #senders = memoize((_rules: RuleSide) => new Map<string | undefined, Senders>());
   readonly #alwaysSend: readonly Grant[];
+  /** Why a workload's rules prove no denial, by its id. */
+  readonly #unenforced = new Map<string, string>();
 
   constructor(
     configuration: Configuration,
     workloads: readonly WorkloadSpec[],
     before: Configuration | undefined,
     model: FleetModel,
+    needsEnforcement: boolean,
   ) {
     const tests = testsOf(configuration);
     const parties = tests.flatMap(({ from, to }) => [from, to]);
@@ -131,7 +139,18 @@ class TestEvaluator {
       bySite: sites.size > 0,
     });
     this.#parties = new TestParties(this.#fleet, workloads, model);
-    this.#guests = new GuestCases(configuration, workloads, model, this.#fleet, this.#parties);
+    for (const [at, { id }] of needsEnforcement ? workloads.entries() : []) {
+      const reason = unenforcedReason(model, id, this.#fleet.modes[at]);
+      if (reason !== undefined) this.#unenforced.set(id, reason);
+    }
+    this.#guests = new GuestCases(
+      configuration,
+      workloads,
+      model,
+      this.#fleet,
+      this.#parties,
+      this.#unenforced,
+    );
     this.#sites = new SiteReach(this.#fleet, workloads, model);
     this.#before = before && this.#fleet.before;
     this.#known = new Set(before && testsOf(before).map((test) => JSON.stringify(test)));
@@ -174,8 +193,8 @@ class TestEvaluator {
       };
       return (check: Check) => this.#run(check, named(destinationsOf(side), check), side, earlier);
     });
-    const guestFailures = (check: Check) =>
-      this.#guests.of(test, named(destinations, check), check.mustPass).flatMap((each) => {
+    const caseFailures = (check: Check, cases: readonly GuestCase[]) =>
+      cases.flatMap((each) => {
         const side = { ...each, rules: after, callers: each.group?.callers ?? now.callers };
         return this.#run(
           check,
@@ -190,9 +209,27 @@ class TestEvaluator {
         // An expired host needs no access, but it can still send.
         ...(check.mustPass ? [] : expiredRuns.flatMap((run) => run(check))),
       ];
-      if (failures.length === 0) failures.push(...guestFailures(check));
+      if (failures.length === 0) {
+        const cases = this.#guests.of(test, named(destinations, check), check.mustPass);
+        failures.push(...caseFailures(check, cases));
+      }
+      if (failures.length === 0 && !check.mustPass) {
+        for (const cases of this.#guests.unenforced(test, named(destinations, check))) {
+          const found = caseFailures(check, cases);
+          if (found.length > 0) return this.#withUnenforced(found);
+        }
+      }
       return failures.find(({ isNew }) => isNew) ?? failures.slice(0, 1);
     });
+  }
+
+  /** Returns the first failure of an assertion, with the workloads that cause any of them. */
+  #withUnenforced(failures: readonly Failure[]): Failure[] {
+    const ids = failures.flatMap(({ cause, connection }) =>
+      cause?.kind === "not-enforced" && cause.sources ? cause.sources : (connection?.called ?? []),
+    );
+    const unenforced = new Map(ids.map((id) => [id, this.#unenforced.get(id) ?? ""]));
+    return failures.slice(0, 1).map((first) => ({ ...first, unenforced }));
   }
 
   #run(

@@ -22,9 +22,10 @@ import {
   type TestParties,
 } from "./test-parties.ts";
 
-/** Why a guest fails a test that the rules alone pass. */
+/** Why a test fails that the rules alone pass. */
 export interface GuestCause {
-  readonly kind: "not-filtered" | "masquerade" | "host-quarantined";
+  /** Only `not-enforced` also concerns hosts. */
+  readonly kind: "not-filtered" | "masquerade" | "host-quarantined" | "not-enforced";
   /** The guests, if they are the sources. Otherwise they are the destinations. */
   readonly sources?: readonly string[];
 }
@@ -55,6 +56,7 @@ export class GuestCases {
   readonly #model: FleetModel;
   readonly #workloads: readonly WorkloadSpec[];
   readonly #unfiltered = new Map<string, Guest>();
+  readonly #unenforced = new Map<string, Guest>();
   readonly #masqueraded: Guest[] = [];
   readonly #cutOff = new Map<string, Guest & { readonly quarantine: Quarantine }>();
   /** Cache of `#peersIn`. Most destinations fail a test for the same callers. */
@@ -66,6 +68,7 @@ export class GuestCases {
     model: FleetModel,
     fleet: ComparedFleet,
     parties: TestParties,
+    unenforced: ReadonlyMap<string, unknown>,
   ) {
     this.#fleet = fleet;
     this.#parties = parties;
@@ -74,10 +77,12 @@ export class GuestCases {
     for (const [at, workload] of workloads.entries()) {
       const { id } = workload;
       const host = model.hosts.get(id);
-      if (host === undefined) continue;
+      if (host === undefined && !unenforced.has(id)) continue;
       const report = model.guests.get(id);
       const routes = [...routesOf(workload), ...(report?.lostRoutes ?? [])];
       const guest = { id, workload, profile: fleet.profileOf[at] ?? 0, routes };
+      if (unenforced.has(id)) this.#unenforced.set(id, guest);
+      if (host === undefined) continue;
       const quarantine = hostQuarantineOf(configuration, model, id);
       const outer = model.outerRoutes(host, masqueradedRoutes(report));
       // A guest in another mode claims no protection, and is tested as if it had it.
@@ -95,7 +100,9 @@ export class GuestCases {
   ): GuestCase[] {
     if (this.#unfiltered.size + this.#masqueraded.length + this.#cutOff.size === 0) return [];
     const isSource = this.#sourceTest(test);
-    const special = mustPass ? this.#closed(destinations) : this.#open(test, destinations);
+    const special = mustPass
+      ? this.#closed(destinations)
+      : this.#open(test, destinations, this.#unfiltered);
     const kind = mustPass ? "host-quarantined" : "not-filtered";
     const unfiltered = [...this.#unfiltered.values()].filter(
       // A guest without any known address may just be stopped, and then needs no access.
@@ -123,10 +130,38 @@ export class GuestCases {
     ];
   }
 
+  /**
+   * Returns the cases in which a denial depends on a workload that does not enforce its rules: first those
+   * in which the other end's rules count, and then those in which neither end's do.
+   */
+  unenforced(test: ConnectionTestSpec, destinations: readonly Destination[]): GuestCase[][] {
+    if (this.#unenforced.size === 0) return [];
+    const isSource = this.#sourceTest(test);
+    const [sources = [], unfiltered = []] = [this.#unenforced, this.#unfiltered].map((guests) =>
+      this.#fleet.hasOutbound ? [...guests.values()].filter(isSource) : [],
+    );
+    const open = this.#open(test, destinations, this.#unenforced);
+    const bypassed = this.#open(test, destinations, this.#unfiltered);
+    const kind = "not-enforced";
+    return [
+      [
+        { destinations: open, concerns: () => true, causeOf: () => ({ kind }) },
+        ...this.#from(kind, sources, destinations),
+      ],
+      [
+        ...this.#from(kind, sources, [...open, ...bypassed]),
+        ...this.#from("not-filtered", unfiltered, open),
+      ],
+    ];
+  }
+
   #sourceTest({ from }: ConnectionTestSpec): (guest: Guest) => boolean {
     const { after, classes } = this.#fleet;
     if (!isAddressParty(from)) {
-      const ids = new Set(this.#parties.members(after, from).map((at) => this.#workloads[at]?.id));
+      const members = this.#parties.members(after, from);
+      const ids = new Set(
+        members.map((at) => this.#model.networkOwnerOf(this.#workloads[at]?.id ?? "")),
+      );
       return ({ id }) => ids.has(id);
     }
     const isInside = memberTest(this.#parties.addresses(after, from));
@@ -140,7 +175,7 @@ export class GuestCases {
     destinations: readonly Destination[],
   ): GuestCase[] {
     const byRules = groupBy(guests, ({ id, profile }) =>
-      this.#unfiltered.has(id) ? undefined : profile,
+      kind === "not-enforced" || this.#unfiltered.has(id) ? undefined : profile,
     );
     return Array.from(byRules, ([profile, some]) => ({
       group: {
@@ -171,7 +206,7 @@ export class GuestCases {
       );
       if (id === called?.id || (routes.length > 0 && calling.length === 0)) return false;
       if (kind === "not-filtered") return this.#isOpenTo(id, peers);
-      if (kind === "host-quarantined") return true;
+      if (kind === "host-quarantined" || kind === "not-enforced") return true;
       const hidden = hosts.get(id) === called?.id ? [] : masqueradedRoutes(guests.get(id), peers);
       return hidden.some((route) => calling.some((outer) => isIpv6(outer) === isIpv6(route)));
     };
@@ -204,15 +239,19 @@ export class GuestCases {
     return bitSet(members, classes.size) | (isUnknown ? classes.unassignedIn(classes.all) : EMPTY);
   }
 
-  /** Returns the destinations that accept everything, because they are not filtered. */
-  #open({ to }: ConnectionTestSpec, destinations: readonly Destination[]): Destination[] {
+  /** Returns the destinations that accept everything, because they are among `unfiltered`. */
+  #open(
+    { to }: ConnectionTestSpec,
+    destinations: readonly Destination[],
+    unfiltered: ReadonlyMap<string, Guest>,
+  ): Destination[] {
     const { classes, everything } = this.#fleet;
     return destinations.flatMap((destination) => {
-      const workloads = destination.workloads.filter(({ id }) => this.#unfiltered.has(id));
+      const workloads = destination.workloads.filter(({ id }) => unfiltered.has(id));
       if (workloads.length === 0) return [];
       const open = { ...destination, workloads, open: everything };
       if (destination.endpoint === undefined || isAddressParty(to)) return [open];
-      const guests = workloads.flatMap(({ id }) => this.#unfiltered.get(id) ?? []);
+      const guests = workloads.flatMap(({ id }) => unfiltered.get(id) ?? []);
       return membersOf(this.#classesOf(guests)).map((member) => ({
         ...open,
         endpoint: { member, callers: classes.familyOf(member) },

@@ -1,4 +1,4 @@
-import { abbreviateList } from "@ringwall/basics";
+import { abbreviateList, count } from "@ringwall/basics";
 import { formatSelector } from "@ringwall/labels";
 import type {
   Configuration,
@@ -39,16 +39,47 @@ const MAX_EXPLAINED = 20;
  * workload from the start. `failedTests` describes the other parameters.
  */
 export function testFindings(
-  { configuration, sources }: AssembledConfiguration,
+  tree: AssembledConfiguration,
   workloads: readonly WorkloadSpec[],
   before?: Configuration,
   model: FleetModel = RULES_ONLY,
 ): Finding[] {
+  return toFindings(
+    tree,
+    workloads,
+    model,
+    failedTests(tree.configuration, workloads, before, model),
+  );
+}
+
+/**
+ * Like `testFindings`, but a denial also fails if no end is known to enforce it. `unenforced` has the
+ * workloads that cause such failures.
+ */
+export function liveTestFindings(
+  tree: AssembledConfiguration,
+  model: FleetModel,
+): { readonly findings: Finding[]; readonly unenforced: string[] } {
+  const { workloads } = model;
+  const failures = failedTests(tree.configuration, workloads, undefined, model, true);
+  const unenforced = new Set(failures.flatMap((each) => [...(each.unenforced?.keys() ?? [])]));
+  return {
+    findings: toFindings(tree, workloads, model, failures),
+    unenforced: [...unenforced].sort(),
+  };
+}
+
+function toFindings(
+  { configuration, sources }: AssembledConfiguration,
+  workloads: readonly WorkloadSpec[],
+  model: FleetModel,
+  failures: readonly FailedTest[],
+): Finding[] {
   const enforced = workloads.map((each) => ({ ...each, enforced: true }));
-  const failures = failedTests(configuration, workloads, before, model);
   const findings = failures.map((failed, at): Finding => {
     const path = `connectionTests[${failed.document}].tests[${failed.test}].${partPath(failed.part)}`;
     const why =
+      enforcementReason(failed) ??
       unpublishedReason(model, failed) ??
       guestReason(configuration, model, failed) ??
       exemptionReason(model, failed) ??
@@ -91,7 +122,8 @@ function describeFailure(
   const target = targetText(protocol, port, assertionOf(spec, part));
   if (name === ANY_PATTERN)
     return `${target} may pass from ${summarizeNames(from)} to ${partyText(spec?.to ?? {})} by a domain name`;
-  const passes = cause?.kind === "not-filtered" ? "may pass" : "passes";
+  const passes =
+    cause?.kind === "not-filtered" || cause?.kind === "not-enforced" ? "may pass" : "passes";
   const verb = part.kind === "allowed" ? "does not pass" : passes;
   return `${target} ${verb} from ${summarizeNames(from)} to ${summarizeNames(to)}`;
 }
@@ -105,6 +137,14 @@ function targetText(protocol: Protocol, port: number, assertion: string): string
   if (protocol === Protocol.ANY) return "a protocol that no rule names";
   if (protocol === Protocol.ICMP && assertion.includes("/")) return assertion.trim();
   return protocolHasPorts(protocol) ? `${port}/${protocolName(protocol)}` : protocolName(protocol);
+}
+
+/** Says why the first workload that should deny the connection does not, and how many there are. */
+function enforcementReason({ unenforced }: FailedTest): string | undefined {
+  if (unenforced === undefined) return undefined;
+  const [reason] = unenforced.values();
+  const verb = unenforced.size === 1 ? "enforces its" : "enforce their";
+  return `: ${reason}; the test passes once ${count(unenforced.size, "workload")} ${verb} rules`;
 }
 
 /** Names the cause if the first caller is on another host than a container that lacks a published port. */

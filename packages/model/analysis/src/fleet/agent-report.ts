@@ -1,16 +1,10 @@
 /** How the agent at one end of a connection departs from that end's rules. */
 import { ALL_PORTS, formatTargets, type PortRange } from "@ringwall/policy";
-import {
-  icmpPorts,
-  isUnsupportedAgent,
-  notEnforcingCause,
-  Protocol,
-  protocolHasPorts,
-  StatusReason,
-} from "@ringwall/wire";
+import { icmpPorts, notEnforcingCause, Protocol, protocolHasPorts } from "@ringwall/wire";
 import type { TrafficQuery } from "../explain/connection-paths.ts";
-import { hasNoPolicy, isEnforcementUnknown } from "./enforcement.ts";
-import { type FleetModel, unknownPortsText } from "./fleet-model.ts";
+import { agentDoubt, fileBackendGap } from "./agent-doubt.ts";
+import { hasNoPolicy, noPolicyText } from "./enforcement.ts";
+import { unknownPortsText } from "./fleet-model.ts";
 import { bypassAt, type End, type Question } from "./question.ts";
 import type { Exemption, GapKind, VerdictGap } from "./verdict.ts";
 
@@ -45,8 +39,7 @@ export function agentReport(question: Question, end: End, id: string): AgentRepo
   const { problem, hasOtherAddresses } = fleet.guests.get(id) ?? {};
   const isByName = id === (end === "source" ? question.from : question.to);
   if (problem && hasOtherAddresses && isByName) return { end, isInDoubt: true, gaps: [problem] };
-  if (hasNoPolicy(record, status))
-    return exempt("no-agent", `no agent has ever installed a policy on ${id}`);
+  if (hasNoPolicy(record, status)) return exempt("no-agent", noPolicyText(id));
   const ports = (end === "source" ? fleet.alwaysSend : fleet.alwaysAccept).get(id);
   const open = exemptPart(ports, question);
   if (open !== undefined) {
@@ -57,22 +50,11 @@ export function agentReport(question: Question, end: End, id: string): AgentRepo
           `${open} is open to everyone: it is an always-accept port of ${id}`,
         );
   }
-  if (isEnforcementUnknown(record, status)) {
-    const caveat = `${record?.host}, the host of ${id}, is offline, so this may still pass`;
-    return { end, isInDoubt: true, gaps: [gap("host-offline", caveat)] };
-  }
-  const isFrozen = status?.reason === StatusReason.AGENT_TOO_OLD;
-  const unsupported = unsupportedAgentGap(fleet, id);
-  const isInDoubt = isFrozen || unsupported !== undefined;
-  const gaps: VerdictGap[] = [];
+  const doubt = agentDoubt(fleet, id);
+  const isInDoubt = doubt !== undefined;
+  const gaps = isInDoubt ? [doubt] : [];
   const add = (kind: GapKind, message: string) => gaps.push(gap(kind, message));
-  if (isFrozen) {
-    add("agent-too-old", `the agent of ${id} does not support these rules, so this may still pass`);
-  } else if (unsupported !== undefined) {
-    gaps.push(unsupported);
-  } else if (notEnforcingCause(status?.facts) !== undefined) {
-    add("file-backend", `the agent of ${id} only writes its rules to a file (--backend file)`);
-  }
+  if (notEnforcingCause(status?.facts) === "example") gaps.push(fileBackendGap(id));
   if (question.protocol === Protocol.UDP && DHCP_PORTS[end].includes(question.port))
     add("dhcp", `the DHCP messages that keep the lease of ${id} pass whatever its rules say`);
   if (fleet.hosts.has(id)) return { end, isInDoubt, gaps };
@@ -87,15 +69,6 @@ export function agentReport(question: Question, end: End, id: string): AgentRepo
     add("agent-traffic", `processes of the agent's user on ${id} can always send to this port`);
   }
   return { end, isInDoubt, gaps };
-}
-
-/** Returns a gap if the agent that enforces the workload `id` is of an unsupported release. */
-export function unsupportedAgentGap(fleet: FleetModel, id: string): VerdictGap | undefined {
-  const host = fleet.hosts.get(id) ?? id;
-  const status = fleet.statuses.get(host);
-  if (status === undefined || !isUnsupportedAgent(status)) return undefined;
-  const message = `${host} runs the unsupported agent ${status.agentVersion}, which may decide otherwise`;
-  return { kind: "agent-too-old", workload: host, message };
 }
 
 /** True if one of the ranges has some traffic in common with `range`. */

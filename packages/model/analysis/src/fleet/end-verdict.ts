@@ -2,7 +2,8 @@
 
 import type { ConnectionExplanation } from "../explain/explanation.ts";
 import { reasonFor } from "../explain/reasons.ts";
-import { type AgentReport, agentReport, unsupportedAgentGap } from "./agent-report.ts";
+import { unsupportedAgentGap } from "./agent-doubt.ts";
+import { type AgentReport, agentReport } from "./agent-report.ts";
 import { askRules, endsOf, type Question } from "./question.ts";
 import type { ConnectionVerdict } from "./verdict.ts";
 

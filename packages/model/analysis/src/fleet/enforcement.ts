@@ -60,6 +60,19 @@ export function isEnforcementUnknown(
 }
 
 /**
+ * True for a connected host that is behind, if its gateway says why. A push that is on its way has no
+ * detail, and a guest often waits a moment for its next instance.
+ */
+export function isDelayed({ state, host, detail, headVersion }: WorkloadStatus): boolean {
+  return state === AgentState.PENDING && host === "" && detail !== "" && headVersion > 0n;
+}
+
+/** Says that `hasNoPolicy` is true. */
+export function noPolicyText(id: string): string {
+  return `no agent has ever installed a policy on ${id}`;
+}
+
+/**
  * True if a host's agent cuts open connections and forwarding under a quarantine. Undefined without
  * a session, because the agent has then reported no facts.
  */

@@ -1,4 +1,5 @@
 import { AgentState, type WorkloadStatus } from "@ringwall/wire";
+import { isDelayed } from "./enforcement.ts";
 
 /**
  * Returns a text that changes with each part of a status that a verdict can depend on. It leaves out
@@ -8,7 +9,7 @@ export function verdictInputsOf(status: WorkloadStatus): string {
   const { state, headVersion, ackedVersion, ackedDigest, session, hostSession } = status;
   const inputs: Partial<Record<keyof WorkloadStatus, unknown>> = {
     ...status,
-    state: state === AgentState.PENDING ? AgentState.SYNCED : state,
+    state: state === AgentState.PENDING && !isDelayed(status) ? AgentState.SYNCED : state,
     headVersion: headVersion > 0n,
     ackedVersion: ackedVersion > 0n,
     ackedDigest: ackedDigest.length > 0,

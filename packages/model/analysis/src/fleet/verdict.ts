@@ -16,6 +16,7 @@ export type GapKind =
   | "docker-proxy"
   | "quarantine-unconfirmed"
   | "host-offline"
+  | "not-synced"
   | "agent-too-old"
   | "file-backend"
   | "ports-unknown"

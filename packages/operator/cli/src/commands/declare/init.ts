@@ -72,7 +72,9 @@ async function init(
     hasExample
       ? "Put your workloads' labels in the ruleset and the test. Then run:"
       : "The environment gets the shared documents, and those in its overlay. Run:",
-    ...["plan --flows", "apply", "test"].flatMap((each) => commandLines(each, root, environment)),
+    ...["plan --flows", "apply", "test --rules-only"].flatMap((each) =>
+      commandLines(each, root, environment),
+    ),
   ]);
 }
 

@@ -3,10 +3,12 @@ import { checkAllFiles, readDeclaredRepo, testedRepo } from "@ringwall/changes";
 import {
   count,
   countTests,
+  formatIdList,
   type Operator,
   readLiveTree,
   readTexts,
   runHostTests,
+  runLiveTests,
   type TestedTree,
   unknownPortsText,
 } from "@ringwall/client";
@@ -22,6 +24,7 @@ interface TestOptions {
   readonly repo?: string;
   readonly gateway?: string;
   readonly estate?: string;
+  readonly rulesOnly?: boolean;
 }
 
 /** Exit code if a test fails. */
@@ -31,14 +34,15 @@ const EXIT_TEST_FAILED = 1;
 export function testCommand(context: CommandContext): Command {
   return new Command()
     .description(
-      "Runs a tree's ConnectionTests documents against the current workloads, as if all of " +
-        "them were enforced, and names the rule behind each failure. Always-accept and " +
-        "always-send ports count as open, and a test must also hold for guests that are not filtered, " +
-        "masqueraded or on a quarantined host.\nExits with 1 if a test fails. A test that matches no workload " +
-        "fails.",
+      "Runs a tree's ConnectionTests documents against the current workloads, and names the cause of " +
+        "each failure. A denial holds only if the end that denies is enforced, and its agent is connected, " +
+        "filters packets and reports no fault. Always-accept and always-send ports count as open, and a test " +
+        "must also hold for guests that are not filtered, masqueraded or on a quarantined host." +
+        "\nExits with 1 if a test fails. A test that matches no workload fails.",
     )
     .option("--repo <path>", "declared repo to test (default: the live configuration)")
     .option("--gateway <name>", "folder under gateways/ (default: the target's gateway)")
+    .option("--rules-only", "test as if every workload enforced its rules; implied by --estate")
     .addOption(estateOption())
     .action((options: TestOptions, command: Command) =>
       withSession(context, command, async (session) =>
@@ -55,9 +59,12 @@ async function test(session: Session, { repo, ...options }: TestOptions): Promis
       : testedRepo(
           checkAllFiles(await readDeclaredRepo(session, RINGWALL, { ...options, repo }, "all")),
         );
-  const { failed, unknown } = await runHostTests(operator, tree);
+  const isLive = options.rulesOnly !== true && options.estate === undefined;
+  const { failed, unknown, unenforced } = isLive
+    ? await runLiveTests(operator, tree)
+    : { ...(await runHostTests(operator, tree)), unenforced: [] };
   const tests = countTests(tree.documents);
-  session.out.result({ tests, failed, alwaysAcceptUnknown: unknown }, () => [
+  session.out.result({ tests, failed, alwaysAcceptUnknown: unknown, unenforced }, () => [
     ...findingLines(failed, session.out.paint),
     ...(unknown.length === 0 ? [] : [session.out.paint.yellow(unknownPortsText(unknown))]),
     tests === 0
@@ -65,6 +72,12 @@ async function test(session: Session, { repo, ...options }: TestOptions): Promis
       : failed.length === 0
         ? `${count(tests, "test")}: all passed`
         : `${count(tests, "test")}, findings: ${failed.length}`,
+    ...(unenforced.length === 0
+      ? []
+      : [
+          `not known to enforce: ${formatIdList(unenforced)}`,
+          "→ during a rollout, --rules-only tests as if every workload were enforced",
+        ]),
   ]);
   if (failed.length > 0) throw new ExitStatus(EXIT_TEST_FAILED);
 }

@@ -49,6 +49,8 @@ const ENFORCED = create(EstateFileSchema, {
     enforced: true,
     leased: true,
   })),
+  // Without a status, no denial of these two would be certain.
+  alwaysAccept: { "jail-1": "", "cache-1": "" },
 });
 
 describe("explain --expect-verdict asks both ends", () => {

@@ -265,6 +265,36 @@ importers:
         specifier: workspace:*
         version: link:../../wire
 
+  packages/host/host-setup:
+    dependencies:
+      '@bufbuild/protobuf':
+        specifier: 2.17.0
+        version: 2.17.0
+      '@ringwall/addresses':
+        specifier: workspace:*
+        version: link:../../addresses
+      '@ringwall/agent':
+        specifier: workspace:*
+        version: link:../agent
+      '@ringwall/basics':
+        specifier: workspace:*
+        version: link:../../base/basics
+      '@ringwall/container-follower':
+        specifier: workspace:*
+        version: link:../container-follower
+      '@ringwall/files':
+        specifier: workspace:*
+        version: link:../../base/files
+      '@ringwall/host-network':
+        specifier: workspace:*
+        version: link:../host-network
+      '@ringwall/rendered':
+        specifier: workspace:*
+        version: link:../../rendered
+      '@ringwall/wire':
+        specifier: workspace:*
+        version: link:../../wire
+
   packages/host/host-table:
     dependencies:
       '@bufbuild/protobuf':
@@ -605,6 +635,9 @@ importers:
       '@ringwall/host-network':
         specifier: workspace:*
         version: link:../../host/host-network
+      '@ringwall/host-setup':
+        specifier: workspace:*
+        version: link:../../host/host-setup
       '@ringwall/installation':
         specifier: workspace:*
         version: link:../../base/installation

@@ -2,7 +2,7 @@ import { execFile, execFileSync } from "node:child_process";
 import { cpSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { OLDEST_SUPPORTED } from "../../packages/operator/cli/src/doctor/host-versions.ts";
+import { OLDEST_SUPPORTED } from "../../packages/host/host-setup/src/checks/host-versions.ts";
 import {
   architecture,
   CONFIGURATION,

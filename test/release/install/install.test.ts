@@ -1,6 +1,6 @@
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { OLDEST_SUPPORTED } from "../../../packages/operator/cli/src/doctor/host-versions.ts";
+import { OLDEST_SUPPORTED } from "../../../packages/host/host-setup/src/checks/host-versions.ts";
 import { readPage } from "../../support/docs/pages.ts";
 import { chained } from "../../support/vitest/chained.ts";
 import { testDomainNames } from "./domain-names.ts";

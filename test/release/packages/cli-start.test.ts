@@ -49,7 +49,7 @@ test("ringwall status loads neither other commands nor their libraries", () => {
   const files = loadedFiles(SOURCES, ["status", "--help"]);
   expect(files).toContain(join(ROOT, "packages/operator/cli/src/commands/inspect/status.ts"));
   const unused =
-    /commands\/change\/apply|\/(agent|declared|devenv)\/src\/|\/(@opentelemetry|@peculiar|openid-client|ws)\//;
+    /commands\/change\/apply|\/(agent|declared|devenv|host-setup)\/src\/|\/(@opentelemetry|@peculiar|openid-client|ws)\//;
   expect(files.filter((file) => unused.test(file.slice(ROOT.length)))).toEqual([]);
 });
 

@@ -2,7 +2,7 @@ import { spawnSync } from "node:child_process";
 import { NetworkReader } from "@ringwall/host-network";
 import { eventually } from "@ringwall/testkit";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { ownPoolChecks } from "../../../packages/operator/cli/src/doctor/routed-checks.ts";
+import { ownPoolChecks } from "../../../packages/host/host-setup/src/checks/routed-checks.ts";
 import { runAsAdmin } from "../../support/cli/run-as-admin.ts";
 import { commandBlocks } from "../../support/docs/commands.ts";
 import { DockerEngine } from "../../support/kernel/docker-engine.ts";

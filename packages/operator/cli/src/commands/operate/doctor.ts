@@ -1,6 +1,7 @@
 import { failure, messageOf, OperatorError, success } from "@ringwall/basics";
 import { isClustered } from "@ringwall/bus/client";
 import { latestServerReport } from "@ringwall/client";
+import { hasAgent, hostChecks, mayChangeFirewall } from "@ringwall/host-setup";
 import { accountOf } from "@ringwall/keys";
 import { findProblems, withoutEffectsOfHold } from "@ringwall/problems";
 import { Command } from "commander";
@@ -12,14 +13,13 @@ import { busChecks } from "../../doctor/bus-checks.ts";
 import { type Check, fail, forOneHost, type Verdict } from "../../doctor/check.ts";
 import { type ControlPlaneReport, inspectControlPlane } from "../../doctor/control-plane-checks.ts";
 import { expiryChecks } from "../../doctor/expiry-checks.ts";
-import { hasAgent, hostChecks, mayChangeFirewall } from "../../doctor/host-checks.ts";
 import {
   kubernetesChecks,
   type RemoteResult,
   withHostingCluster,
 } from "../../doctor/kubernetes-checks.ts";
 import { nodeCheck } from "../../doctor/node-check.ts";
-import { withProblems } from "../../doctor/problem-checks.ts";
+import { problemChecks, withProblems } from "../../doctor/problem-checks.ts";
 import { revocationChecks } from "../../doctor/revocation-check.ts";
 import { serverChecks } from "../../doctor/server-checks.ts";
 import { EXIT_CODES, ExitStatus } from "../../errors.ts";
@@ -54,7 +54,7 @@ async function doctor(session: Session, hostOnly: boolean): Promise<void> {
   // Nothing depends on the kernel of a cluster's admin, or of a user who could run no agent.
   const isRemote = remote?.cluster !== undefined || !mayChangeFirewall();
   const isWorkstation = !hostOnly && isRemote && !hasAgent(environment);
-  const ofHost = isWorkstation ? [] : await hostChecks(environment);
+  const ofHost = isWorkstation ? [] : await hostChecks(environment, fileBackendChecks);
   const { checks: ofFleet = [], hasOneHost = false } = remote ?? {};
   const checks = [
     nodeCheck(process.versions.node),
@@ -76,6 +76,10 @@ async function doctor(session: Session, hostOnly: boolean): Promise<void> {
     ],
   );
   if (counts.fail > 0) throw new ExitStatus(EXIT_CODES.refused);
+}
+
+function fileBackendChecks(isEnforced: boolean): Check[] {
+  return problemChecks({ fileBackends: [{ id: "this host", isEnforced }] });
 }
 
 async function remoteChecks({

@@ -11,9 +11,13 @@ import {
 } from "@ringwall/client";
 import { findContainerProcesses } from "@ringwall/container-follower";
 import { NetworkReader } from "@ringwall/host-network";
-import { credentialsFile, keysIn } from "@ringwall/keys";
-import type { SingleServer } from "@ringwall/server-setup";
-import { AgentState, isWorkloadId } from "@ringwall/wire";
+import {
+  AGENT_SETTINGS,
+  containerChecks,
+  readForwardChecks,
+  readPackagedSettings,
+  writePackagedSettings,
+} from "@ringwall/host-setup";
 import {
   AGENT_STATE_DIRECTORY,
   AGENT_UNIT,
@@ -21,16 +25,12 @@ import {
   prepareStateDirectory,
   readUnitProperties,
   systemctl,
-} from "../../agent-unit.ts";
+} from "@ringwall/host-setup/agent-unit";
+import { credentialsFile, keysIn } from "@ringwall/keys";
+import type { SingleServer } from "@ringwall/server-setup";
+import { AgentState, isWorkloadId } from "@ringwall/wire";
 import { connectOperator } from "../../connection/bus-operator.ts";
 import { createStartUpRetry, type StartUpRetry } from "../../connection/start-up-retry.ts";
-import {
-  AGENT_SETTINGS,
-  readPackagedSettings,
-  writePackagedSettings,
-} from "../../doctor/agent-settings.ts";
-import { containerChecks } from "../../doctor/container-checks.ts";
-import { readForwardChecks } from "../../doctor/forward-check.ts";
 import { localGlobals } from "../../globals.ts";
 import type { Session } from "../../session.ts";
 import { joinFleet } from "./join-fleet.ts";

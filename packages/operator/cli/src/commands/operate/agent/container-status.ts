@@ -8,9 +8,9 @@ import {
   noteContainers,
   readContainerList,
 } from "@ringwall/agent";
+import { agentSetting, type Variables } from "@ringwall/host-setup";
 import { readAdmittedProjects } from "@ringwall/rendered";
 import type { ContainerNote, WorkloadPolicy } from "@ringwall/wire";
-import { agentSetting, type Variables } from "../../../doctor/agent-settings.ts";
 
 export interface ContainerStatus {
   /** The projects that the stored policy admits. */

@@ -1,6 +1,7 @@
 import { MODE_COMMENTS, OUTBOUND_MODE_COMMENTS, type WouldDropReading } from "@ringwall/agent";
 import { OperatorError } from "@ringwall/basics";
 import { count, enumName, readConfiguration, ruleNames, withRuleNames } from "@ringwall/client";
+import { localBackend } from "@ringwall/host-setup";
 import {
   actionName,
   type BodyRule,
@@ -21,13 +22,7 @@ import {
 import { Command } from "commander";
 import { connectOperator } from "../../../connection/bus-operator.ts";
 import { type CommandContext, type Session, withSession } from "../../../session.ts";
-import {
-  addLocalOptions,
-  type LocalOptions,
-  loadStoredPolicy,
-  localBackend,
-  withAgentErrors,
-} from "./local.ts";
+import { addLocalOptions, type LocalOptions, loadStoredPolicy, withAgentErrors } from "./local.ts";
 
 /** Timeout for fetching rule names from the control plane. */
 const RULE_NAMES_TIMEOUT_MS = 2_000;

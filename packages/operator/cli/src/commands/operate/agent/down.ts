@@ -1,8 +1,9 @@
 import { NftablesGuestBackend, removeDnsTable, removeFlowTables } from "@ringwall/agent";
+import { localBackend } from "@ringwall/host-setup";
 import { Command } from "commander";
 import { stopIfInterrupted } from "../../../connection/interruption.ts";
 import { type CommandContext, withSession } from "../../../session.ts";
-import { addLocalOptions, type LocalOptions, localBackend, withAgentErrors } from "./local.ts";
+import { addLocalOptions, type LocalOptions, withAgentErrors } from "./local.ts";
 
 /** `ringwall agent down`. */
 export function agentDownCommand(context: CommandContext): Command {

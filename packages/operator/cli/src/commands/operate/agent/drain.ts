@@ -8,8 +8,8 @@ import {
 } from "@ringwall/agent";
 import { OperatorError } from "@ringwall/basics";
 import { count } from "@ringwall/client";
+import { prepareStateDirectory } from "@ringwall/host-setup/agent-unit";
 import { Command } from "commander";
-import { prepareStateDirectory } from "../../../agent-unit.ts";
 import { type CommandContext, type Session, withSession } from "../../../session.ts";
 import { waitOption } from "../../shared/options.ts";
 import { DEFAULT_WAIT_SECONDS } from "../../shared/wait-converged.ts";

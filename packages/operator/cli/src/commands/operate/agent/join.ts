@@ -2,14 +2,14 @@ import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { OperatorError } from "@ringwall/basics";
 import { BusError, joinHost } from "@ringwall/bus/client";
-import { KeysError, parseJoinToken, withPendingKey, writeLogin } from "@ringwall/keys";
-import { isWorkloadId } from "@ringwall/wire";
-import { Command, Option } from "commander";
 import {
   AGENT_STATE_DIRECTORY,
   defaultHostId,
   prepareStateDirectory,
-} from "../../../agent-unit.ts";
+} from "@ringwall/host-setup/agent-unit";
+import { KeysError, parseJoinToken, withPendingKey, writeLogin } from "@ringwall/keys";
+import { isWorkloadId } from "@ringwall/wire";
+import { Command, Option } from "commander";
 import { decodeInput } from "../../../input/read-input.ts";
 import { readStandardInput } from "../../../input/standard-input.ts";
 import { type CommandContext, type Session, withSession } from "../../../session.ts";

@@ -1,19 +1,13 @@
-import { join } from "node:path";
 import {
   ANY_WORKLOAD,
-  type EnforcementBackend,
-  FileBackend,
   FileStore,
   GuestFileStore,
-  NftablesBackend,
   type PolicyRecord,
-  SCRIPT_FILE,
   type StoredState,
 } from "@ringwall/agent";
 import { AgentError, messageOf, OperatorError, systemCode } from "@ringwall/basics";
-import type { WorkloadPolicy } from "@ringwall/wire";
+import { AGENT_STATE_DIRECTORY } from "@ringwall/host-setup/agent-unit";
 import { type Command, Option } from "commander";
-import { AGENT_STATE_DIRECTORY } from "../../../agent-unit.ts";
 
 /** Options shared by the `agent` subcommands that inspect this host. */
 export interface LocalOptions {
@@ -49,22 +43,6 @@ export function addLocalOptions(command: Command): Command {
     .addOption(new Option("--nft <binary>", "nft binary").default("nft").env("RINGWALL_NFT"));
 }
 
-/** Returns this host's nftables backend, for inspecting or removing rules. */
-export function localBackend({ stateDir, nft }: LocalOptions): NftablesBackend {
-  return new NftablesBackend({ directory: stateDir, compile: {}, nft: [nft] });
-}
-
-/** True if the file backend has written the stored policy, and the kernel is not known to have it. */
-export async function isOnlyInFile(
-  options: LocalOptions,
-  { digest }: PolicyRecord,
-): Promise<boolean> {
-  const file = new FileBackend({ path: join(options.stateDir, SCRIPT_FILE), compile: {} });
-  const digestIn = async (backend: EnforcementBackend) =>
-    (await backend.current().catch(() => undefined))?.digest;
-  return (await digestIn(file)) === digest && (await digestIn(localBackend(options))) !== digest;
-}
-
 /** Loads the state that this host's agent has stored on disk. Its faults include those of the guests. */
 export async function loadStoredState(options: LocalOptions): Promise<StoredState> {
   const state = await loadHostState(options);
@@ -97,15 +75,4 @@ export async function withAgentErrors<T>(work: () => Promise<T>): Promise<T> {
     if (!(error instanceof AgentError)) throw error;
     throw new OperatorError(error.isPermissionDenied ? "denied" : "refused", error.message);
   }
-}
-
-/** Returns the distinct interfaces and domains of a policy's rules, sorted. */
-export function patternsIn(
-  policy: WorkloadPolicy | undefined,
-): Record<"interfaces" | "domains", string[]> {
-  const rules = policy?.orderedRules ?? [];
-  return {
-    interfaces: [...new Set(rules.flatMap(({ interfaces }) => interfaces))].sort(),
-    domains: [...new Set(rules.flatMap(({ domains }) => domains))].sort(),
-  };
 }

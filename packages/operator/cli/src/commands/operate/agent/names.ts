@@ -7,11 +7,11 @@ import {
 } from "@ringwall/addresses";
 import type { NamesView } from "@ringwall/agent";
 import { OperatorError } from "@ringwall/basics";
+import { readNamesView } from "@ringwall/host-setup";
 import { Command } from "commander";
 import { foldLine } from "../../../output/fold-line.ts";
 import type { Out } from "../../../output/out.ts";
 import { type CommandContext, type Session, withSession } from "../../../session.ts";
-import { readNamesView } from "./running-agent.ts";
 
 interface NameRow {
   readonly name: string;

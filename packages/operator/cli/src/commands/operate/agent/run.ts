@@ -1,7 +1,7 @@
 import { OperatorError } from "@ringwall/basics";
+import { AGENT_STATE_DIRECTORY, prepareStateDirectory } from "@ringwall/host-setup/agent-unit";
 import { findProgram } from "@ringwall/installation";
 import { Command } from "commander";
-import { AGENT_STATE_DIRECTORY, prepareStateDirectory } from "../../../agent-unit.ts";
 import { type CommandContext, type Session, withSession } from "../../../session.ts";
 import { forwardedArguments } from "../forwarded-arguments.ts";
 import { runChild } from "./run-child.ts";

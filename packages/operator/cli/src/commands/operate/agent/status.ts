@@ -1,6 +1,7 @@
 import { ANY_WORKLOAD, FileStore, type PolicyRecord, readDrainState } from "@ringwall/agent";
 import { OperatorError } from "@ringwall/basics";
 import { count, modeName } from "@ringwall/client";
+import { isOnlyInFile, localBackend, patternsIn, readNamesView } from "@ringwall/host-setup";
 import { NOT_ENFORCING_FIX, NOT_ENFORCING_REASONS } from "@ringwall/problems";
 import { bodyRules, hasOrderedRules, ownRoutes, rulesInOrder } from "@ringwall/rendered";
 import {
@@ -16,16 +17,7 @@ import { foldLine } from "../../../output/fold-line.ts";
 import type { Out } from "../../../output/out.ts";
 import { type CommandContext, type Session, withSession } from "../../../session.ts";
 import { type ContainerStatus, readContainerStatus } from "./container-status.ts";
-import {
-  addLocalOptions,
-  isOnlyInFile,
-  type LocalOptions,
-  loadStoredState,
-  localBackend,
-  patternsIn,
-  withAgentErrors,
-} from "./local.ts";
-import { readNamesView } from "./running-agent.ts";
+import { addLocalOptions, type LocalOptions, loadStoredState, withAgentErrors } from "./local.ts";
 
 /** `ringwall agent status`. */
 export function agentStatusCommand(context: CommandContext): Command {

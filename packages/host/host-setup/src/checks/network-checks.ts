@@ -1,6 +1,6 @@
 import type { ConntrackUsage } from "@ringwall/agent";
 import { type HostNetwork, isPrivate } from "@ringwall/host-network";
-import { agentSetting, type Variables } from "./agent-settings.ts";
+import { agentSetting, type Variables } from "../agent-settings.ts";
 import { type Check, fail, ok, warn, warnBetweenHosts } from "./check.ts";
 
 const CONNTRACK_WARN_PERCENT = 80;

@@ -2,15 +2,14 @@
 import { type SpawnSyncReturns, spawnSync } from "node:child_process";
 import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
-import { messageOf } from "@ringwall/basics";
-import { count } from "@ringwall/client";
+import { count, messageOf } from "@ringwall/basics";
+import { AGENT_SETTINGS, readPackagedSettings, type Variables } from "../agent-settings.ts";
 import {
   AGENT_STATE_DIRECTORY,
   AGENT_UNIT,
   readUnitProperties,
   type UnitProperties,
 } from "../agent-unit.ts";
-import { AGENT_SETTINGS, readPackagedSettings, type Variables } from "./agent-settings.ts";
 import { type Check, fail, listed, ok, warn } from "./check.ts";
 
 const FOLLOWER_UNIT = "ringwall-containers";

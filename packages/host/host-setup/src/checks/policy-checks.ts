@@ -2,26 +2,28 @@
 
 import { matchesInterface } from "@ringwall/addresses";
 import { ANY_WORKLOAD, FileStore } from "@ringwall/agent";
-import { OperatorError } from "@ringwall/basics";
-import { count } from "@ringwall/client";
+import { count, OperatorError } from "@ringwall/basics";
 import type { HostNetwork } from "@ringwall/host-network";
 import { ownRoutes } from "@ringwall/rendered";
 import { EnforcementMode } from "@ringwall/wire";
-import { isOnlyInFile, patternsIn } from "../commands/operate/agent/local.ts";
-import { readNamesView } from "../commands/operate/agent/running-agent.ts";
-import type { Variables } from "./agent-settings.ts";
+import type { Variables } from "../agent-settings.ts";
+import { readNamesView } from "../running-agent.ts";
+import { isOnlyInFile, patternsIn } from "../stored-policy.ts";
 import { type Check, fail, listed, ok, warn } from "./check.ts";
-import { problemChecks } from "./problem-checks.ts";
 import { readResolverChecks } from "./resolver-check.ts";
 import { timestampChecks } from "./timestamp-check.ts";
 
 const NAMES = "domain names";
+
+/** Rates a policy that the agent has only written to a file, as the catalogue of problems does. */
+export type FileBackendChecks = (isEnforced: boolean) => readonly Check[];
 
 /** Returns no check for an enforcing host that uses neither kind of rule. */
 export async function policyChecks(
   environment: Variables,
   stateDir: string,
   network: HostNetwork,
+  fileBackendChecks: FileBackendChecks,
 ): Promise<Check[]> {
   // Another check reports a state directory that cannot be used.
   const stored = await new FileStore(ANY_WORKLOAD, stateDir).load().catch(() => undefined);
@@ -30,7 +32,7 @@ export async function policyChecks(
   const isInFile = record !== undefined && (await isOnlyInFile({ stateDir, nft: "nft" }, record));
   const isEnforced = record?.policy.mode === EnforcementMode.ENFORCED;
   return [
-    ...problemChecks({ fileBackends: isInFile ? [{ id: "this host", isEnforced }] : [] }),
+    ...(isInFile ? fileBackendChecks(isEnforced) : []),
     ...interfaceChecks(interfaces, network.names),
     ...(record ? await readResolverChecks(environment, record.policy, network) : []),
     ...(await timestampChecks(record ? ownRoutes(record.policy) : [])),

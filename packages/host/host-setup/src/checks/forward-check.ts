@@ -1,8 +1,13 @@
 /** Finds firewalls that drop the packets between the guests of one bridge, once `br_netfilter` shows them those. */
-import { addressBits, isIpv6, matchesInterface, normalizeCidr } from "@ringwall/addresses";
+import {
+  addressBits,
+  containsCidr,
+  isIpv6,
+  matchesInterface,
+  normalizeCidr,
+} from "@ringwall/addresses";
 import { groupBy } from "@ringwall/basics";
 import { type InspectedNetwork, isGuestPort, readLocalFile } from "@ringwall/host-network";
-import { containsCidr } from "@ringwall/policy";
 import { type Check, listed, ok, warn } from "./check.ts";
 import { type ForwardHook, type Match, parseIptables, parseNft } from "./forward-rules.ts";
 import { readCommand } from "./routed-checks.ts";

@@ -1,11 +1,10 @@
 import { readFileSync, statSync } from "node:fs";
 import { fromJsonString } from "@bufbuild/protobuf";
-import { messageOf, systemCode } from "@ringwall/basics";
-import { count } from "@ringwall/client";
+import { count, messageOf, systemCode } from "@ringwall/basics";
 import { findContainerProcesses, readSettings } from "@ringwall/container-follower";
 import { type ContainerList, ContainerListSchema } from "@ringwall/wire";
 import { CONTAINER_LIST_INTERVAL_MS } from "@ringwall/wire/node";
-import { agentSetting, type Variables } from "./agent-settings.ts";
+import { agentSetting, type Variables } from "../agent-settings.ts";
 import { type Check, fail, listed, ok, warn } from "./check.ts";
 
 const SUBJECT = "container list";

@@ -14,7 +14,7 @@ import {
 import { type HostNetwork, isPrivate } from "@ringwall/host-network";
 import { readAdmittedProjects } from "@ringwall/rendered";
 import { FlowVerdict, type WorkloadPolicy } from "@ringwall/wire";
-import { agentSetting, type Variables } from "./agent-settings.ts";
+import { agentSetting, type Variables } from "../agent-settings.ts";
 import { type Check, listed, warn } from "./check.ts";
 
 const DNS = { protocol: 17, port: 53 } as const;

@@ -10,16 +10,16 @@ import {
 } from "@ringwall/agent";
 import { systemCode } from "@ringwall/basics";
 import { NetworkReader } from "@ringwall/host-network";
+import type { Variables } from "../agent-settings.ts";
 import { AGENT_STATE_DIRECTORY } from "../agent-unit.ts";
-import type { Variables } from "./agent-settings.ts";
 import { agentUnitChecks } from "./agent-unit-checks.ts";
 import { type Check, fail, ok, warn } from "./check.ts";
 import { containerChecks } from "./container-checks.ts";
 import { readForwardChecks } from "./forward-check.ts";
-import { guestSourceChecks } from "./guest-checks.ts";
+import { guestSourceChecks } from "./guest-source-checks.ts";
 import { versionCheck } from "./host-versions.ts";
 import { addressCheck, conntrackCheck } from "./network-checks.ts";
-import { policyChecks } from "./policy-checks.ts";
+import { type FileBackendChecks, policyChecks } from "./policy-checks.ts";
 import { ownPoolChecks } from "./routed-checks.ts";
 
 const WORLD_WRITABLE = 0o002;
@@ -67,7 +67,10 @@ export function mayChangeFirewall(): boolean {
 }
 
 /** Checks that this host can run an enforcing agent. */
-export async function hostChecks(environment: Variables): Promise<readonly Check[]> {
+export async function hostChecks(
+  environment: Variables,
+  fileBackendChecks: FileBackendChecks,
+): Promise<readonly Check[]> {
   const stateDir = environment.RINGWALL_STATE_DIR || AGENT_STATE_DIRECTORY;
   const network = await new NetworkReader().inspect();
   return [
@@ -86,7 +89,7 @@ export async function hostChecks(environment: Variables): Promise<readonly Check
           ...(await readForwardChecks(network)),
           ...guestSourceChecks(environment),
           ...ownPoolChecks(environment, network.routes),
-          ...(await policyChecks(environment, stateDir, network)),
+          ...(await policyChecks(environment, stateDir, network, fileBackendChecks)),
         ]
       : [nonLinuxWarning()]),
     checkStateDirectory(stateDir),

@@ -6,7 +6,7 @@ import { isInPool, parseRoutedPool } from "@ringwall/agent";
 import { messageOf } from "@ringwall/basics";
 import type { RouteTable } from "@ringwall/host-network";
 import { readHostFacts, type WorkloadRecord, type WorkloadStatus } from "@ringwall/wire";
-import { agentSetting, type Variables } from "./agent-settings.ts";
+import { agentSetting, type Variables } from "../agent-settings.ts";
 import { type Check, fail, listed, ok, warn } from "./check.ts";
 
 /** Runs a program on this machine. Returns its output, or undefined if it fails. */

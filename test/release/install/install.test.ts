@@ -204,7 +204,7 @@ describe.skipIf(missingPrerequisites().length > 0)("host packages under systemd"
     await host.run(`editor() { sed -i '${edit}' "$1"; }
       ${documented("apt install ./ringwall-agent_*.deb")}`);
     await server.waitFor("ringwall get workloads host-1 | grep SYNCED");
-    await server.run(documented("ringwall mode host-1 simulation --wait"));
+    await server.run(documented("ringwall mode host-1 simulation"));
     await site.expectEnforced();
     await host.run("apt purge ringwall-agent; nft flush ruleset");
     await server.run("ringwall agent revoke host-1");

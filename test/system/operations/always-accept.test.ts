@@ -73,7 +73,7 @@ describe("verdicts that depend on agent reports", () => {
     expect(applied.code).toBe(0);
     expect(applied.stderr).toMatch(/^stdin:4: warning\[test-failed\]/m);
     expect(applied.stderr).toContain(FINDING);
-    const tested = await plane.ringwall(["test", "--json"]);
+    const tested = await plane.ringwall(["test", "--rules-only", "--json"]);
     expect(tested.code).toBe(1);
     expect(JSON.parse(tested.stdout).failed).toMatchObject([{ message: FINDING, warning: false }]);
   });

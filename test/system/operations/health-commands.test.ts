@@ -28,7 +28,7 @@ async function healthOf(plane: ControlPlane) {
 
 describe("doctor and status --check", { timeout: 180_000 }, () => {
   it("fail for each enforced host that may be open", { tags: "core" }, async () => {
-    await using plane = await ControlPlane.start({ workloads: ["db-1"] });
+    await using plane = await ControlPlane.start({ workloads: ["db-1"], hasRealHosts: true });
     const expectHealth = await healthOf(plane);
     await plane.must(["workload", "admit", "db-1", ...ADMITTED, "role=db"]);
     await plane.must(["workload", "admit", "watched", "role=db"]);
@@ -98,10 +98,8 @@ describe("doctor and status --check", { timeout: 180_000 }, () => {
     await startAgent(await fleet.admit("node-1", "--node"), "10.1.0.1", onNode());
     await apply(plane, { ...VAULTS, selector: scope }, { ...allow("pay", 80), scope });
     const mode = async () => {
-      const { workloads } = await api(plane.bus).call("workload.list", {
-        ids: ["pay_on-new-node"],
-      });
-      return workloads[0]?.enforced;
+      const { workloads } = await api(plane.bus).call("workload.list", {});
+      return workloads.find(({ id }) => id === "pay_on-new-node")?.enforced;
     };
     await expect.poll(mode, WAIT).toBe(true);
     await expectHealth(0);

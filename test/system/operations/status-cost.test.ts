@@ -83,7 +83,6 @@ it("status makes the same requests at ten times the size, and prints what a full
     const { document, calls } = await settledStatus(hosts);
     expect(calls).toEqual([
       "config.tree",
-      "lease.get",
       "service.status",
       "status.convergence",
       "status.list",

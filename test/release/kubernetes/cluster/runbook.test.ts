@@ -38,7 +38,8 @@ it("doctor names a webhook that can block the control plane, and the runbook fre
 
 function awaitWarning(cause: string): Promise<void> {
   const warning = new RegExp(`! access to NATS +denied for node.* by ${cause}`);
-  return retry(async () => expect(await ringwall("doctor")).toMatch(warning));
+  // An agent that is cut off already makes doctor fail.
+  return retry(async () => expect(await ringwall("doctor").catch(String)).toMatch(warning));
 }
 
 /** Replaces the control plane's pod until the new one cannot reach NATS. */

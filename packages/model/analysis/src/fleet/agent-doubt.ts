@@ -4,6 +4,12 @@ import { isDelayed, isEnforcementUnknown } from "./enforcement.ts";
 import type { FleetModel } from "./fleet-model.ts";
 import type { GapKind, VerdictGap } from "./verdict.ts";
 
+const FAULTS: ReadonlyMap<AgentState, string> = new Map([
+  [AgentState.DEGRADED, "DEGRADED"],
+  [AgentState.HELD, "HELD"],
+  [AgentState.UNKNOWN, "UNKNOWN"],
+]);
+
 /**
  * Returns why nothing shows that the rules of the workload `id` are in force. A guest's `GuestReport` says
  * which of its connections are not filtered. The example's agents count as if they filtered packets.
@@ -28,11 +34,8 @@ export function agentDoubt(fleet: FleetModel, id: string): VerdictGap | undefine
     return fileBackendGap(agent);
   if (state === AgentState.OFFLINE) return gap("host-offline", `${id} is offline`);
   if (isDelayed(status)) return gap("not-synced", `${id} does not get its latest policy`);
-  const isFaulty =
-    state === AgentState.HELD ||
-    state === AgentState.UNKNOWN ||
-    (state === AgentState.DEGRADED && reason !== StatusReason.NOT_ENFORCED);
-  return isFaulty ? gap("not-synced", `${id} is ${AgentState[state]}`) : undefined;
+  const fault = reason === StatusReason.NOT_ENFORCED ? undefined : FAULTS.get(state);
+  return fault === undefined ? undefined : gap("not-synced", `${id} is ${fault}`);
 }
 
 export function fileBackendGap(id: string): VerdictGap {

@@ -335,7 +335,7 @@ describe("a rollback", () => {
   });
 });
 
-it("an automatic rollback does not bring back what another team has deleted", async () => {
+it("a team cannot delete what an automatic rollback needs", async () => {
   const billing = GitRepo.create(join(plane.directory, "billing"), "billing", ["prod"]);
   const ssh = documentPath("service", "ssh");
   merge(billing, FIX, rulesetText("fix", 2, "billing"));
@@ -347,9 +347,9 @@ it("an automatic rollback does not bring back what another team has deleted", as
   merge(shop, WEB, rulesetText("web", 443));
   await ok(shop, "apply", "--confirm-within", "10m");
   merge(billing, ssh, undefined);
+  expect(await run(billing, ...PIPELINE)).toMatchObject(says(refused, "needs service ssh"));
+  await plane.must(["confirm"]);
   await ok(billing, ...PIPELINE);
-  await plane.must(["confirm", "--reject"]);
-  expect([await live(ssh), await live(DB)]).toEqual([undefined, expect.stringContaining("5432")]);
   await ok(billing, "verify");
 });
 

@@ -123,18 +123,16 @@ kernelSuite("restores and rollbacks, with real packets", () => {
     await expect.poll(() => reach(ALLOWED), POLL).toBe("open");
   });
 
-  it("delivers a quarantine to a host that lacks a commit whose rollback an author obstructs", async () => {
+  it("delivers a quarantine to a host that lacks a commit that was rolled back", async () => {
     await enforce();
     const author = ["--context", await createTestPerson(plane.nats.url, "ann", "author")];
     await lab.host("db").stopAgent();
     const service = `kind: Service\nname: ssh\n${port(DENIED)}\n`;
     const opens = ruleset("opens", "cidr: 10.20.0.0/16", "services: [ssh]");
-    const obstacle = ruleset("obstacle", "cidr: 192.0.2.0/24", "services: [ssh]");
-    for (let seconds = 8; ; seconds *= 2) {
-      const flags = [...author, `--confirm-within=${seconds}s`];
-      await plane.must(["apply", "-f", "-", ...flags], `${service}---\n${opens}`);
-      if ((await plane.ringwall(["apply", "-f", "-", ...author], obstacle)).code === 0) break;
-    }
+    await plane.must(
+      ["apply", "-f", "-", ...author, "--confirm-within=8s"],
+      `${service}---\n${opens}`,
+    );
     const isOver = async () => (await lab.json("status")).waiting?.problem !== "";
     await expect.poll(isOver, POLL).toBe(true);
     await plane.must(["quarantine", "web"]);

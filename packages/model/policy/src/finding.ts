@@ -95,6 +95,8 @@ export type FindingRule =
   // Observed flows.
   | "flow-denied"
   | "flow-unknown"
+  // A commit that awaits confirmation.
+  | "rollback-keeps"
   // Needs the registry.
   | "kubernetes-policies"
   | "selector-unmatched";

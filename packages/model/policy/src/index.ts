@@ -209,6 +209,7 @@ export {
   FORENSICS_LABEL,
   hasQuarantineLabels,
   isEnforcedUntilRelease,
+  isQuarantineLabel,
   modeEdit,
   QUARANTINE_LABEL,
   releaseEdit,

@@ -34,7 +34,7 @@ import { checkRepoFields } from "./repo-applies.ts";
 import { checkRepoPermission } from "./repo-permission.ts";
 import type { QuarantineJournal } from "./restore/quarantine-journal.ts";
 import { repeatQuarantines, type ValidChange } from "./restore/repeat-quarantines.ts";
-import { checkPendingDefinitions, checkScopePermission } from "./scope-permission.ts";
+import { checkScopePermission } from "./scope-permission.ts";
 import { checkStored } from "./stored-content.ts";
 import { commitInputs, confirmBy } from "./summaries.ts";
 import { asWarning, EMPTY_CONFIGURATION, TreeCheck } from "./tree-validation.ts";
@@ -76,8 +76,8 @@ interface RollbackCause extends Pick<Proposal, "claimedAuthor" | "ignoresHold"> 
  * attempt, up to `ATTEMPTS` in all. If the winner was a commit, a request for the former head then
  * ends in a conflict.
  *
- * A commit without a sender is the keeper's own. It skips the permissions, the quarantine guard and
- * the flow guard. A rollback checks in each attempt that its commit is still unconfirmed.
+ * A commit without a sender is the keeper's own. It skips the permissions and the guards. A
+ * rollback checks in each attempt that its commit is still unconfirmed.
  */
 export class Committer {
   readonly #deps: CommitterDeps;
@@ -240,10 +240,6 @@ export class Committer {
       yield* checkGuardrailPermission(this.#deps, sender, proposed.change, configuration);
       const paths = changedPaths(proposed.change);
       yield* checkScopePermission(this.#deps, sender, paths, proposed.change, configuration);
-      yield* checkPendingDefinitions(this.#deps, sender, configuration);
-      yield* checkRollback(this.#deps, sender, proposed, (rollback) =>
-        this.#treeCheck.validate(rollback, "rollback", true, configuration),
-      );
     }
     if (!isOwn) {
       yield* checkRepoPermission(this.#deps, sender, request, proposed.change, configuration);
@@ -262,6 +258,16 @@ export class Committer {
         after: configuration,
         workloads: yield* fleet.members(),
       });
+    const { weakens } = request;
+    const kept =
+      isOwn || !(changesTree || weakens.length > 0)
+        ? []
+        : yield* checkRollback(this.#deps, {
+            change: proposed.change,
+            weakens,
+            configuration,
+            isQuarantine,
+          });
     if (request.confirmWithinMs > 0n && !unchanged) {
       const members = yield* fleet.members();
       checkRestorable(this.#before(base), configuration, members, request.weakens);
@@ -272,7 +278,7 @@ export class Committer {
     if (hasErrors(guarded) && request.override === "") {
       return rejected([...guarded, ...validated.warnings]);
     }
-    const warnings = [...validated.warnings, ...guarded.map(asWarning)];
+    const warnings = [...validated.warnings, ...kept, ...guarded.map(asWarning)];
     if (unchanged || request.dryRun) {
       const inputs = base.head === undefined ? undefined : commitInputs(config, base.head);
       return accepted(inputs, unchanged, warnings);

@@ -33,9 +33,12 @@ export function checkInventoryPermission(
 
 /** Returns the paths that a change writes or deletes, in either layer. */
 export function changedPaths({ puts, deletes }: TreeChange): string[] {
-  // A deletion is stored as `<layer>/<path>`.
-  const deleted = deletes.map((key) => key.slice(key.indexOf("/") + 1));
-  return [...puts.map(({ path }) => path), ...deleted];
+  return [...puts.map(({ path }) => path), ...deletes.map(pathOfKey)];
+}
+
+/** Returns the path in a file's key, which is `<layer>/<path>`. */
+export function pathOfKey(key: string): string {
+  return key.slice(key.indexOf("/") + 1);
 }
 
 /** True for operators and admins, whose keys have the permission `config.inventory`. */

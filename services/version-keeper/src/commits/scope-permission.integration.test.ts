@@ -179,9 +179,8 @@ describe("an author with a scope", () => {
   it("cannot start to use a service that another team's rollback would change", async () => {
     await must(search, [serviceFile("index", 9201)], LONG);
     const files = [ruleset("reader", "team=shop", "index")];
-    expect(outcome(await shop.commit(files))).toMatch(/^refused: .*would change service index/);
+    expect(outcome(await shop.commit(files))).toMatch(/^refused: .*would use service index/);
     await must(shop, [ruleset("reader", "team=shop")]);
-    await must(search, [ruleset("second", "team=search", "index")]);
     expect(await decide(search, "confirms")).toBe("accepted");
     await must(shop, files);
   });

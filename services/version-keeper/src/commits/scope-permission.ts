@@ -4,8 +4,6 @@ import { ApiFailure } from "@ringwall/bus";
 import {
   type Configuration,
   type DocumentVersions,
-  definitionPaths,
-  documentText,
   findOutOfScope,
   type Restriction,
 } from "@ringwall/policy";
@@ -47,32 +45,6 @@ export function* changeOutOfScope(
     return commit.author === sender.name ? undefined : "no document within the scope";
   const versions = yield* versionsOfCommit(deps, commit);
   return firstOutOfScope(sender, paths, versions, deps.context.config.log.commits)?.reason;
-}
-
-/**
- * Throws ApiFailure `refused` if a change starts to use a service or address group that another
- * scope's unconfirmed commit wrote. Its rollback would change what the sender's rules allow. Throws
- * EffectFailed.
- */
-export function* checkPendingDefinitions(
-  deps: PermissionDeps,
-  sender: Sender,
-  after: Configuration,
-): Task<void> {
-  const waiting = deps.context.config.log.unconfirmed?.commit;
-  if (sender.scope === undefined || waiting === undefined) return;
-  const pending = new Set(changedPaths(waiting.change));
-  const usesOf = ({ rulesets }: Configuration): (readonly [use: string, path: string])[] =>
-    rulesets.flatMap((spec) =>
-      definitionPaths(spec)
-        .filter((path) => pending.has(path))
-        .map((path) => [`${spec.name} ${path}`, path] as const),
-    );
-  const known = new Map(deps.head.configuration && usesOf(deps.head.configuration));
-  const [, path] = usesOf(after).find(([use]) => !known.has(use)) ?? [];
-  if (path === undefined || (yield* changeOutOfScope(deps, sender, waiting)) === undefined) return;
-  const message = `commit ${waiting.sequence} by ${waiting.author} awaits confirmation, and its rollback would change ${documentText(path)}; use it after that commit is confirmed or rolled back`;
-  throw new ApiFailure("refused", message);
 }
 
 function firstOutOfScope(

@@ -54,9 +54,9 @@ export class TreeCheck {
     { files, change, isQuarantine }: ProposedChange,
     override: string,
     restores: boolean,
-    head = this.#deps.head.configuration,
   ): Task<TreeValidation> {
     const { admission, fleet } = this.#deps;
+    const head = this.#deps.head.configuration;
     const result = yield* admission.check(files, restores ? [] : change.puts, head);
     if (result.kind === "unreadable") {
       throw new ApiFailure("unavailable", `the tree can't be read: ${result.detail}`);

@@ -1,5 +1,5 @@
 import { compareBytes } from "@ringwall/byte-order";
-import type { CommitEntry, ConfigLog } from "./config-log.ts";
+import type { CommitEntry } from "./config-log.ts";
 import type { FileEntry, TreeChange } from "./live-tree.ts";
 
 /** The changes that revert a commit. */
@@ -10,18 +10,15 @@ export interface RevertPlan {
   readonly left: readonly string[];
 }
 
-/**
- * Computes the changes that revert a commit. `log` must have been created with `"commits"`. `next`
- * is a proposed commit to treat as if it already followed the head.
- */
+/** Computes the changes that revert a commit. `log` must have been created with `"commits"`. */
 export function planRevert(
-  log: ConfigLog,
+  log: { readonly commits: readonly Pick<CommitEntry, "sequence" | "change">[] },
   commit: CommitEntry,
-  next?: Pick<CommitEntry, "change">,
 ): RevertPlan {
   const open = new Set(keysOf(commit.change));
   const at = log.commits.findLastIndex(({ sequence }) => sequence === commit.sequence);
-  const left = [...log.commits.slice(at + 1), ...(next === undefined ? [] : [next])]
+  const left = log.commits
+    .slice(at + 1)
     .flatMap(({ change }) => keysOf(change))
     .filter((key) => open.delete(key));
   const puts: FileEntry[] = [];

@@ -7,15 +7,6 @@ import { changesGuardrail } from "../guardrail-permission.ts";
 import { changedPaths, hasOperatorRole } from "../permissions.ts";
 import { changeOutOfScope } from "../scope-permission.ts";
 
-/** Returns whether the sender has the role and scope that making the commit required. Throws EffectFailed. */
-export function* mayConfirm(
-  deps: PermissionDeps,
-  sender: Sender,
-  commit: CommitEntry,
-): Task<boolean> {
-  return (yield* forbiddenChange(deps, sender, commit)) === undefined;
-}
-
 /** Throws ApiFailure `denied` unless the sender may confirm the commit. Throws EffectFailed. */
 export function* checkConfirmPermission(
   deps: PermissionDeps,

@@ -1,8 +1,19 @@
 import { keysIn } from "@ringwall/keys";
 import { createTestPerson, eventually, type NatsServer, startNats } from "@ringwall/testkit";
 import { Layer } from "@ringwall/wire";
-import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from "vitest";
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, vi } from "vitest";
 import { Rig, serviceFile } from "../../testing/rig.ts";
+import { checkRollback } from "./rollback-guard.ts";
+
+vi.mock("./rollback-guard.ts", { spy: true });
+
+/** Lets the next commit pass as 0.8.0 did, whatever it does to the pending rollback. */
+function commitAsOldRelease(): void {
+  vi.mocked(checkRollback).mockImplementationOnce(function* () {
+    yield* [];
+    return [];
+  });
+}
 
 /** No test takes this long, so a deadline passes only when the rig skips ahead. */
 const WITHIN_MS = 600_000;
@@ -46,7 +57,7 @@ describe("a commit that awaits confirmation", () => {
   const untilTakenBack = () =>
     eventually("it is taken back", takenBack, (found) => found.length > 0, 30_000);
 
-  it("is reverted exactly once by two keepers, keeping what later commits wrote", async () => {
+  it("is reverted exactly once by two keepers, keeping what later commits of 0.8.0 wrote", async () => {
     await rig.says(await rig.keeper(), "");
     await rig.commit([serviceFile("web", 443), serviceFile("old", 80)]);
     const before = await digests();
@@ -58,6 +69,7 @@ describe("a commit that awaits confirmation", () => {
     const waits = await rig.commit(risky, { confirmWithinMs: WITHIN_MS });
     expect(waits.result.case === "accepted" && waits.result.value.confirmByUnixMs > 0n).toBe(true);
     expect((await rig.tree()).waiting?.commit?.author).toBe("test");
+    commitAsOldRelease();
     await rig.commit([serviceFile("new", 82), serviceFile("api", 83)]);
     // The rest of the time lets both keepers start, so that they race at the deadline.
     await rig.skipAhead(WITHIN_MS - 2_000, 2);
@@ -153,7 +165,7 @@ describe("a commit that awaits confirmation", () => {
     expect(declared.result.case).toBe("accepted");
   });
 
-  it("is reverted except for the files that later commits need", async () => {
+  it("is reverted except for the files that later commits of 0.8.0 need", async () => {
     await rig.says(await rig.keeper(), "");
     await rig.commit([serviceFile("web", 443), serviceFile("old", 80), serviceFile("unused", 81)]);
     await rig.commit([ruleset("edited", "old")]);
@@ -162,6 +174,7 @@ describe("a commit that awaits confirmation", () => {
     await rig.commit([...added, ruleset("edited", "web")], { confirmWithinMs: WITHIN_MS });
     const rejects = (await rig.headInputs()).commitId;
     const deleted = ["old", "unused"].map((name) => ({ path: serviceFile(name, 0).path }));
+    commitAsOldRelease();
     expect((await rig.commit([ruleset("later", "api"), ...deleted])).result.case).toBe("accepted");
     await rig.call("config.commit", { rejects, environment: "prod" });
     expect((await takenBack())[0]?.message).toBe(

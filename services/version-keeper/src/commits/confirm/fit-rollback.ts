@@ -1,10 +1,11 @@
 /**
- * Later commits can depend on the commit that is rolled back. A rollback that waited for them would
- * keep every update from the hosts that lack that commit, so it takes back as much as stays valid.
+ * Later commits can depend on the commit that is rolled back, if they repaired a damaged head or 0.8.0
+ * stored them. A rollback that waited for them would keep every update from the hosts that lack that
+ * commit, so it takes back as much as stays valid. The rollback guard refuses all other such commits.
  */
 import type { Task } from "@ringwall/actor";
 import { readPath } from "@ringwall/policy";
-import type { CommitEntry, ConfigLog, FileEntry } from "@ringwall/streams";
+import type { CommitEntry, FileEntry, LiveTree } from "@ringwall/streams";
 import type { TreeDraft } from "../quarantine/tree-draft.ts";
 
 /** Bounds the time for which other commits wait. The steps that are not tried by then are left out. */
@@ -12,6 +13,12 @@ const MAX_VALIDATIONS = 256;
 
 /** Writes a file, or deletes it if there is none. */
 type Step = readonly [key: string, file: FileEntry | undefined];
+
+/** The commits so far, and the tree that they result in. */
+export interface History {
+  readonly commits: readonly Pick<CommitEntry, "sequence" | "change">[];
+  readonly tree: LiveTree;
+}
 
 /** What a rollback does differently from restoring its commit's files. */
 export interface RollbackFit {
@@ -26,7 +33,7 @@ export interface RollbackFit {
  * in `foreign`. Throws ApiFailure and EffectFailed.
  */
 export function* fitRollback(
-  log: ConfigLog,
+  log: History,
   commit: CommitEntry,
   draft: TreeDraft,
   foreign: ReadonlySet<string>,
@@ -83,7 +90,7 @@ function isDefinition(key: string): boolean {
 }
 
 /** Returns the definitions that later commits deleted, as they were before `commit`. */
-function deletedDefinitions(log: ConfigLog, commit: CommitEntry): Map<string, FileEntry> {
+function deletedDefinitions(log: History, commit: CommitEntry): Map<string, FileEntry> {
   const later = log.commits.filter(({ sequence }) => sequence > commit.sequence);
   const keys = new Set(later.flatMap(({ change }) => change.deletes).filter(isDefinition));
   const files = new Map<string, FileEntry>();

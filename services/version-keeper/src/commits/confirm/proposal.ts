@@ -1,13 +1,12 @@
 import { create } from "@bufbuild/protobuf";
 import type { Sender, Task } from "@ringwall/actor";
 import { ApiFailure } from "@ringwall/bus";
-import { type Configuration, findQuarantines } from "@ringwall/policy";
+import type { Configuration } from "@ringwall/policy";
 import { type ConfigLog, encodeChange, layerName, type UnconfirmedCommit } from "@ringwall/streams";
 import { type CommitRequest, CommitRequestSchema, fromHex, Layer, toHex } from "@ringwall/wire";
 import { abbreviate } from "../abbreviate.ts";
 import type { QuarantineDeps } from "../quarantine/head-documents.ts";
-import { planRollback } from "../quarantine/plan-rollback.ts";
-import { releasedHosts } from "./released-hosts.ts";
+import { planRollback, readRollbackBase } from "../quarantine/plan-rollback.ts";
 
 /** Maximum confirmation timeout: 7 days. */
 const MAX_CONFIRM_MS = 7 * 24 * 60 * 60 * 1_000;
@@ -59,8 +58,8 @@ export function* proposeRollback(
   const { context, fleet } = deps;
   // Read before planning, so that a commit which arrives meanwhile causes a conflict.
   const base = ownProposal(context.config.log, "").request;
-  const restored = yield* planRollback(deps, commit);
-  const { change, left, needed, recreated, keptEnforced, enforcedByQuarantine } = restored;
+  const plan = yield* planRollback(deps, commit, yield* readRollbackBase(deps));
+  const { change, left, needed, recreated, keptEnforced } = plan;
   const note = (text: string, names: readonly string[]) =>
     names.length === 0 ? [] : [`${text}: ${abbreviate(names)}`];
   const notes = [
@@ -80,12 +79,7 @@ export function* proposeRollback(
   };
   function* releases(before: Configuration, after: Configuration): Task<readonly string[]> {
     // The registry may have changed since the plan was made.
-    const quarantined = new Set(findQuarantines(after).map(({ workload }) => workload));
-    const others = (yield* fleet.members())
-      .filter(({ id }) => !quarantined.has(id))
-      // A lifted quarantine does not count as an earlier commit that enforced the host.
-      .map((each) => (enforcedByQuarantine.has(each.id) ? { ...each, enforced: false } : each));
-    return releasedHosts(before, after, others, commit);
+    return plan.releases(before, after, yield* fleet.members());
   }
   return { request, takesBack: { id: commit.id, releases } };
 }

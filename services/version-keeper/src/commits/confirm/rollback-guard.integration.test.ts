@@ -1,16 +1,17 @@
 import { Content, writeLedger } from "@ringwall/declared/ledger";
 import { keysIn } from "@ringwall/keys";
 import { createTestPerson, eventually, type NatsServer, startNats } from "@ringwall/testkit";
-import type { CommitResponse } from "@ringwall/wire";
+import { type CommitResponse, Layer } from "@ringwall/wire";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { Rig, serviceFile, type TestFile } from "../../testing/rig.ts";
 
 const LONG = { confirmWithinMs: 600_000 };
 
-const mode = (value: string): TestFile => ({
-  path: "policy/inventory/db/inventory.yaml",
-  text: `kind: Inventory\nname: db\nworkload: db\nmode: ${value}\n`,
+const unit = (name: string, fields: string): TestFile => ({
+  path: `policy/inventory/${name}/inventory.yaml`,
+  text: `kind: Inventory\nname: ${name}\n${fields}\n`,
 });
+const mode = (value: string) => unit("db", `workload: db\nmode: ${value}`);
 const group: TestFile = {
   path: "policy/address-group/vendor/address-group.yaml",
   text: "kind: AddressGroup\nname: vendor\ncidrs: [192.0.2.0/24]\n",
@@ -64,30 +65,38 @@ describe("commits while a rollback is pending", () => {
     return outcome(await rig.call("config.commit", request));
   }
 
-  it("refuses an author's commit that would block the rollback, until it is confirmed", async () => {
+  it("refuses everybody's commit that would keep something from the rollback", async () => {
+    await operator.register({ id: "db", labels: { role: "db" }, addresses: ["10.0.0.2"] });
+    await operator.register({ id: "api", labels: { role: "api" }, addresses: ["10.0.0.3"] });
     const theirs = ruleset("theirs", "addressGroup: vendor");
-    const before = ruleset("edited", "cidr: 10.0.0.0/8", "old");
-    await accept(operator, [before]);
-    const edited = ruleset("edited", "cidr: 10.0.0.0/8");
-    await accept(operator, [mode("visibility"), group, theirs, edited], LONG);
+    await accept(operator, [ruleset("edited", "cidr: 10.0.0.0/8", "old")]);
+    const edits = [ruleset("edited", "cidr: 10.0.0.0/8"), serviceFile("web", 8443)];
+    const apis = unit("apis", "selector: role=api\nmode: enforced\nlabels: {zone: a}");
+    await accept(operator, [mode("visibility"), apis, group, theirs, ...edits], LONG);
     const head = await operator.headInputs();
-    const blocking: [TestFile, string][] = [
-      // The rollback deletes the group that the new rule uses.
-      [usesGroup, "vendor"],
-      // The rollback keeps an edited file, but deletes the group that the file uses.
-      [ruleset("theirs", "addressGroup: vendor", "old"), "vendor"],
-      // The rollback restores a rule that uses the deleted service.
-      [{ path: serviceFile("old", 80).path }, "old"],
+    const api = (fields: string) => unit("api", `workload: api\n${fields}`);
+    const blocking: [Rig, TestFile, string][] = [
+      [operator, unit("db", "workload: db\nlabels: {rack: r7}"), "rollback of inventory db"],
+      [operator, { ...mode("visibility"), layer: Layer.ENVIRONMENT }, "rollback of inventory db"],
+      [operator, { path: theirs.path }, "rollback of ruleset theirs"],
+      [operator, api("mode: enforced"), "restores on api"],
+      [operator, api("labels: {zone: a}"), "restores on api"],
+      [operator, ruleset("mine", "cidr: 10.1.0.0/16"), "use service web"],
+      [author, ruleset("mine", "addressGroup: vendor", "old"), "use address group vendor"],
+      [author, { path: serviceFile("old", 80).path }, "needs service old"],
     ];
-    for (const [file, name] of blocking) {
+    for (const [rig, file, reason] of blocking) {
       for (const options of [{}, { dryRun: true }, { override: "urgent" }]) {
-        expect(outcome(await author.commit([file], options))).toMatch(
-          new RegExp(`^refused: commit 3 awaits confirmation.*"${name}".*ask an operator`),
+        expect(outcome(await rig.commit([file], options))).toMatch(
+          new RegExp(`^refused: commit 3 by .*${reason}.*ringwall confirm.*confirm --reject`),
         );
       }
     }
     expect(await operator.headInputs()).toEqual(head);
-    await accept(operator, [usesGroup], { dryRun: true });
+    await accept(operator, [
+      api("labels: {rack: r7}"),
+      ruleset("other", "cidr: 10.1.0.0/16", "old"),
+    ]);
     await accept(operator, [], { confirms: head.commitId });
     await accept(author, [usesGroup]);
   });
@@ -103,16 +112,7 @@ describe("commits while a rollback is pending", () => {
     expect(await awaitRollback()).not.toContain(group.path);
   });
 
-  it("lets an author block the rollback of a commit that an author may confirm", async () => {
-    const unused = serviceFile("unused", 8080);
-    await accept(operator, [group, unused], LONG);
-    await accept(author, [usesGroup]);
-    const paths = await awaitRollback();
-    expect(paths).toEqual(expect.arrayContaining([group.path, usesGroup.path]));
-    expect(paths).not.toContain(unused.path);
-  });
-
-  it("restores the mode despite an author's edit and a test that the rollback breaks", async () => {
+  it("restores the mode despite an author's test that the rollback breaks", async () => {
     await operator.register({ id: "db", labels: { role: "db" }, addresses: ["10.0.0.2"] });
     const digest = async () =>
       (await operator.tree()).files.find(({ path }) => path === mode("").path)?.sha256;
@@ -123,8 +123,7 @@ describe("commits while a rollback is pending", () => {
       path: "tests/connection-tests/vendor/connection-tests.yaml",
       text: "kind: ConnectionTests\nname: vendor\ntests:\n  - from: 192.0.2.0/24\n    to: role=db\n    allowed: [443/tcp]\n",
     };
-    const files = [test, { ...group, text: `${group.text}# edited\n` }];
-    await accept(author, files);
+    await accept(author, [test]);
     await awaitRollback();
     expect(await digest()).toEqual(enforced);
   });

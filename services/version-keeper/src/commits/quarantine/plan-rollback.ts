@@ -24,15 +24,9 @@ import {
   quarantineKeyOfPath,
   releaseEdit,
 } from "@ringwall/policy";
-import {
-  type CommitEntry,
-  type ConfigLog,
-  type FileEntry,
-  planRevert,
-  type RevertPlan,
-} from "@ringwall/streams";
+import { type CommitEntry, type FileEntry, planRevert, type RevertPlan } from "@ringwall/streams";
 import type { RegisteredWorkload } from "../../fleet.ts";
-import { fitRollback, type RollbackFit } from "../confirm/fit-rollback.ts";
+import { fitRollback, type History, type RollbackFit } from "../confirm/fit-rollback.ts";
 import { findOtherOwnersPaths } from "../confirm/other-owners.ts";
 import { releasedHosts } from "../confirm/released-hosts.ts";
 import { changedPaths } from "../permissions.ts";
@@ -41,70 +35,93 @@ import { keysOf, TreeDraft } from "./tree-draft.ts";
 
 /** The changes that roll back a commit. */
 export interface RollbackPlan extends RevertPlan, RollbackFit {
+  /** The configuration after the rollback. Undefined if it is invalid. */
+  readonly restored: Configuration | undefined;
   /** Workloads that stay enforced only because they are quarantined. */
   readonly keptEnforced: readonly string[];
-  /** Workloads that only a quarantine enforced before the commit, if that quarantine has changed since. */
-  readonly enforcedByQuarantine: ReadonlySet<string>;
+  /** Returns the hosts that the rollback takes out of enforced mode. */
+  readonly releases: (
+    before: Configuration,
+    after: Configuration,
+    members: readonly RegisteredWorkload[],
+  ) => readonly string[];
 }
 
-/** A rollback that is being planned. */
-interface Rollback {
-  readonly log: ConfigLog;
-  readonly commit: CommitEntry;
-  /** The later commits that added, changed or lifted a quarantine. */
-  readonly later: readonly CommitEntry[];
+type StoredChange = History["commits"][number];
+
+/** The state on which a rollback is made: the head, or what a proposed commit would make of it. */
+export interface RollbackBase extends History {
   /** The configuration before the rollback. */
   readonly present: Configuration;
   readonly members: readonly RegisteredWorkload[];
+}
+
+/** A rollback that is being planned. */
+interface Rollback extends RollbackBase {
+  readonly commit: CommitEntry;
+  /** The later commits that added, changed or lifted a quarantine. */
+  readonly later: readonly StoredChange[];
   readonly draft: TreeDraft;
+}
+
+/** Returns the state of the head. Throws EffectFailed. */
+export function* readRollbackBase(deps: QuarantineDeps): Task<RollbackBase> {
+  const { commits, tree } = deps.context.config.log;
+  const present = yield* readHeadDocuments(deps);
+  return { commits, tree, present, members: yield* deps.fleet.members() };
 }
 
 /**
  * Plans the rollback of `commit`. It lifts the quarantines that the commit itself made, and keeps
  * all others whole and enforced. Throws ApiFailure and EffectFailed.
  */
-export function* planRollback(deps: QuarantineDeps, commit: CommitEntry): Task<RollbackPlan> {
-  const { log } = deps.context.config;
-  const plan = planRevert(log, commit);
-  const later = log.commits.filter(
+export function* planRollback(
+  deps: QuarantineDeps,
+  commit: CommitEntry,
+  base: RollbackBase,
+): Task<RollbackPlan> {
+  const plan = planRevert(base, commit);
+  const later = base.commits.filter(
     ({ sequence, change }) =>
       sequence > commit.sequence && changedPaths(change).some(isQuarantineRuleset),
   );
-  const files = [...log.tree.sorted(), ...plan.change.puts];
-  const draft = new TreeDraft(deps, plan);
-  const foreign = yield* findOtherOwnersPaths(deps.blobs, log, commit);
+  const draft = new TreeDraft(deps, plan, base.tree);
+  const rollback = { ...base, commit, later, draft };
+  const foreign = yield* findOtherOwnersPaths(deps.blobs, deps.context.config.log, commit);
   for (const path of foreign) draft.leave(path);
-  if (later.length === 0 && !files.some(({ path }) => isQuarantineRuleset(path))) {
-    const fit = yield* fitRollback(log, commit, draft, foreign);
-    return {
-      ...plan,
-      ...fit,
-      change: draft.change,
-      left: draft.left,
-      keptEnforced: [],
-      enforcedByQuarantine: new Set(),
-    };
+  const hasQuarantines =
+    later.length > 0 ||
+    [...base.tree.sorted(), ...plan.change.puts].some(({ path }) => isQuarantineRuleset(path));
+  if (hasQuarantines) {
+    leaveRewrittenQuarantines(rollback);
+    yield* restoreLabelledUnits(rollback);
   }
-  const present = yield* readHeadDocuments(deps);
-  const rollback = { log, commit, later, present, members: yield* deps.fleet.members(), draft };
-  leaveRewrittenQuarantines(rollback);
-  yield* restoreLabelledUnits(rollback);
-  const fit = yield* fitRollback(log, commit, draft, foreign);
-  yield* updateLabels(rollback);
-  const keptEnforced = yield* keepEnforced(rollback);
+  const fit = yield* fitRollback(base, commit, draft, foreign);
+  if (hasQuarantines) yield* updateLabels(rollback);
+  const keptEnforced = hasQuarantines ? yield* keepEnforced(rollback) : [];
   const enforcedByQuarantine = yield* findEnforcedByQuarantine(rollback);
-  const { change, left } = draft;
-  return { ...plan, ...fit, change, left, keptEnforced, enforcedByQuarantine };
+  const releases: RollbackPlan["releases"] = (before, after, members) => {
+    const quarantined = new Set(findQuarantines(after).map(({ workload }) => workload));
+    const others = members
+      .filter(({ id }) => !quarantined.has(id))
+      // A lifted quarantine does not count as an earlier commit that enforced the host.
+      .map((each) => (enforcedByQuarantine.has(each.id) ? { ...each, enforced: false } : each));
+    return releasedHosts(before, after, others, commit);
+  };
+  const restored = yield* draft.configuration();
+  return { ...fit, change: draft.change, left: draft.left, restored, keptEnforced, releases };
 }
 
-function unitPathsOf(commits: readonly CommitEntry[]): ReadonlySet<string> {
+function unitPathsOf(commits: readonly StoredChange[]): ReadonlySet<string> {
   return new Set(commits.flatMap(({ change }) => changedPaths(change).filter(isInventoryPath)));
 }
 
-function* findEnforcedByQuarantine({ log, commit, later, draft }: Rollback): Task<Set<string>> {
+/** Returns the workloads that only a quarantine enforced before the commit, if it has changed since. */
+function* findEnforcedByQuarantine(rollback: Rollback): Task<Set<string>> {
+  const { commit, later, draft } = rollback;
   const ids = new Set<string>();
   for (const key of [...unitPathsOf(later)].flatMap(keysOf)) {
-    const unit = yield* draft.readUnit(fileAt(log, key, commit.sequence - 1));
+    const unit = yield* draft.readUnit(fileAt(rollback, key, commit.sequence - 1));
     if (unit?.workload !== undefined && isEnforcedUntilRelease(unit)) ids.add(unit.workload);
     yield* yieldToMailbox();
   }
@@ -122,7 +139,8 @@ function leaveRewrittenQuarantines({ later, draft }: Rollback): void {
 }
 
 /** Rolls back the units that later commits only labelled or released. The next steps redo that. */
-function* restoreLabelledUnits({ log, commit, later, present, draft }: Rollback): Task<void> {
+function* restoreLabelledUnits(rollback: Rollback): Task<void> {
+  const { tree, commit, later, present, draft } = rollback;
   const left = new Set(draft.left);
   const restoredUnits = new Map<string | undefined, string>();
   for (const file of draft.change.puts.filter(({ path }) => isInventoryPath(path))) {
@@ -133,20 +151,24 @@ function* restoreLabelledUnits({ log, commit, later, present, draft }: Rollback)
   for (const spec of indexInventory(present).own.values()) {
     const path = pathOf({ kind: "Inventory", spec });
     if (!hasQuarantineLabels(spec) && !labelled.has(path)) continue;
-    const key = keysOf(path).find((each) => log.tree.get(each));
+    const key = keysOf(path).find((each) => tree.get(each));
     if (key === undefined) continue;
     // A unit that a quarantine created would hide or duplicate one that the rollback brings back.
     const isReplaced = (restoredUnits.get(spec.workload) ?? key) !== key;
     if (!left.has(key) && !isReplaced) continue;
-    const written = yield* draft.readUnit(fileAt(log, key, commit.sequence));
+    const written = yield* draft.readUnit(fileAt(rollback, key, commit.sequence));
     if (differOnlyInQuarantineLabels(written, spec))
-      draft.restore(key, fileAt(log, key, commit.sequence - 1));
+      draft.restore(key, fileAt(rollback, key, commit.sequence - 1));
   }
 }
 
 /** Returns a file as it was after the CONFIG record `sequence`. */
-function fileAt({ commits }: ConfigLog, key: string, sequence: number): FileEntry | undefined {
-  const putOf = ({ change }: CommitEntry) => change.puts.find((file) => file.key === key);
+export function fileAt(
+  { commits }: RollbackBase,
+  key: string,
+  sequence: number,
+): FileEntry | undefined {
+  const putOf = ({ change }: StoredChange) => change.puts.find((file) => file.key === key);
   const last = commits.findLast(
     (each) =>
       each.sequence <= sequence && (putOf(each) !== undefined || each.change.deletes.includes(key)),

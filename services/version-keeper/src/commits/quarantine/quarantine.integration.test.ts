@@ -238,14 +238,14 @@ describe("an automatic rollback", () => {
   it("succeeds if the unit has no room for another label", async () => {
     const keys = Array.from({ length: LIMITS.labelsPerWorkload - 1 }, (_, at) => [`k${at}`, "v"]);
     const labels = { ...Object.fromEntries(keys), ...MARK };
+    await accept([own({ labels: Object.fromEntries(keys) })]);
     await accept([everyWeb("enforced")], UNCONFIRMED);
     await accept([...rulesets(), own({ labels })]);
     expect((await rollBack()).units.web).toEqual({ labels, mode: "enforced" });
   });
 
-  it("lifts an unconfirmed quarantine, and keeps a later label and a later quarantine", async () => {
+  it("lifts an unconfirmed quarantine, and keeps a later quarantine", async () => {
     await accept([...rulesets(FORENSICS), own(enforcedFrom("inherited")), lab], UNCONFIRMED);
-    await accept([own(enforcedFrom("inherited", { a: "b" }))]);
     const peer = enforcedFrom("inherited", { "ringwall/quarantine": "peer" });
     await accept([
       ...rulesets({ workload: "peer", ...FORENSICS }),
@@ -254,7 +254,7 @@ describe("an automatic rollback", () => {
     const { quarantined, units, weakens } = await rollBack();
     expect([quarantined, weakens]).toEqual([["peer"], 1]);
     expect([units.web, units.peer, units.lab]).toEqual([
-      { labels: { a: "b" } },
+      undefined,
       peer,
       { labels: { "ringwall/forensics": "lab" } },
     ]);
@@ -262,7 +262,10 @@ describe("an automatic rollback", () => {
 
   it("keeps an unconfirmed quarantine whole if a later commit rewrote a part of it", async () => {
     await accept(QUARANTINE, UNCONFIRMED);
-    await accept(rulesets({ allowedPrefixes: ["10.9.0.0/24"] }));
+    const { warnings } = await rig.commit(rulesets({ allowedPrefixes: ["10.9.0.0/24"] }));
+    expect(warnings.find(({ rule }) => rule === "rollback-keeps")?.message).toMatch(
+      /rollback will not undo its changes to .*ruleset quarantine\.web/,
+    );
     expect(await rollBack()).toMatchObject({
       quarantined: ["web"],
       units: { web: enforcedFrom("inherited") },
@@ -284,11 +287,12 @@ describe("an automatic rollback", () => {
   const enforcedForGood = own({ labels: MARK, mode: "enforced" });
   const releasedEnforced = [...deleted(rulesets()), own({ mode: "enforced" })];
 
-  it("keeps a mode that was set during an unconfirmed quarantine", async () => {
+  it("is not cancelled by a mode that is set during an unconfirmed quarantine", async () => {
     await accept(QUARANTINE, UNCONFIRMED);
-    await accept([enforcedForGood], { keepQuarantines: true });
+    const { result } = await rig.commit([enforcedForGood], { keepQuarantines: true });
+    expect(result.value).toMatchObject({ message: expect.stringContaining("awaits confirmation") });
     const { quarantined, units, weakens } = await rollBack();
-    expect([quarantined, units.web, weakens]).toEqual([[], { mode: "enforced" }, 0]);
+    expect([quarantined, units.web, weakens]).toEqual([[], undefined, 1]);
   });
 
   it("takes back an unconfirmed mode underneath a quarantine", async () => {
@@ -325,10 +329,9 @@ describe("an automatic rollback", () => {
   it("enforces a quarantine again whose release was not confirmed", async () => {
     await accept(QUARANTINE);
     await accept(RELEASE, { ...UNCONFIRMED, weakens: ["web"] });
-    await accept([own({ mode: "visibility" })]);
     expect(await rollBack()).toMatchObject({
       quarantined: ["web"],
-      units: { web: enforcedFrom("visibility") },
+      units: { web: enforcedFrom("inherited") },
     });
   });
 });

@@ -33,9 +33,13 @@ export class TreeDraft {
   readonly #files = new Map<string, FileEntry | undefined>();
   readonly #left: Set<string>;
 
-  constructor(deps: QuarantineDeps, { change, left }: Pick<RevertPlan, "change" | "left">) {
+  constructor(
+    deps: QuarantineDeps,
+    { change, left }: Pick<RevertPlan, "change" | "left">,
+    tree = deps.context.config.log.tree,
+  ) {
     this.#deps = deps;
-    this.#tree = deps.context.config.log.tree;
+    this.#tree = tree;
     for (const file of change.puts) this.#files.set(file.key, file);
     for (const key of change.deletes) this.#files.set(key, undefined);
     this.#left = new Set(left);

@@ -104,9 +104,9 @@ export function testGuests(site: () => Site): void {
     await host.run(`echo '${LIST}' >${FILE}; echo RINGWALL_GUESTS=${FILE} >>/etc/ringwall/agent.env
       systemctl restart ringwall-agent`);
     await server.run(`
-      for guest in routed bridged suspect; do ringwall workload admit $guest --host web-1 role=db; done
-      ringwall workload admit plain --host web-1 role=client
-      echo '${RULESET}' | ringwall apply -f -`);
+      for guest in routed bridged suspect; do ringwall workload admit $guest --host web-1 role=db --no-wait; done
+      ringwall workload admit plain --host web-1 role=client --no-wait
+      echo '${RULESET}' | ringwall apply -f - --no-wait`);
     await server.waitFor("ringwall get workloads plain --json | grep -F 10.40.0.4");
     await server.run(`for guest in routed bridged; do ringwall mode $guest enforced --override probes --wait; done
       ringwall quarantine suspect --wait`);
@@ -163,9 +163,9 @@ export function testGuests(site: () => Site): void {
     await host.reboot();
     await expectCalls([...ALLOWED, ...DENIED], []);
     await host.waitFor('test "$(cd /var/lib/ringwall; echo boot*.nft)" = boot.nft');
-    await server.waitFor("ringwall quarantine suspect --release");
+    await server.waitFor("ringwall quarantine suspect --release --no-wait");
     await server.run(
-      `for guest in ${NAMES.join(" ")}; do ringwall workload deregister $guest; done`,
+      `for guest in ${NAMES.join(" ")}; do ringwall workload deregister $guest --no-wait; done`,
     );
   });
 }

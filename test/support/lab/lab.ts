@@ -131,7 +131,9 @@ export class Lab implements AsyncDisposable {
   /** Admits a workload in the namespace `shop`: a host with the agents' key, or a guest of `host`. */
   async admit(name: string, labels: string, host?: string): Promise<void> {
     const place = host === undefined ? `--key ${AGENT_KEY}` : `--host ${host}`;
-    await this.ringwall(`workload admit ${name} --namespace shop ${place} ${labels}`);
+    await this.ringwall(
+      `workload admit ${name} --services any --namespace shop ${place} ${labels}`,
+    );
     this.#workloads.add(name);
   }
 

@@ -150,7 +150,7 @@ describe.skipIf(NO_BROWSER !== "")("the Overview screen with sample traffic", ()
       expect(stdout.match(/.*not enforcing.*/g)).toEqual([expect.stringMatching(/^[^!].*example/)]);
     }
 
-    const token = await shop.dev.run("token", "create", "--id", "host-1", "--namespace", "shop");
+    const token = await shop.dev.run("token", "create", "--id", "host-1");
     await using started = new AsyncDisposableStack();
     const agent = new ServiceProcess({
       service: "agent",
@@ -163,7 +163,7 @@ describe.skipIf(NO_BROWSER !== "")("the Overview screen with sample traffic", ()
     started.defer(() => agent.stop());
     agent.start();
     await shop.dev.shows("host-1", (all) => all.some(({ id }) => id === "host-1"));
-    await shop.dev.read("mode", "host-1", "enforced", "--expect-closed=1", "--wait=60");
+    await shop.dev.read("mode", "host-1", "enforced", "--expect-closed=1", "--no-wait");
     const issue = page.locator(".needs li", { hasText: "Not enforcing" });
     await issue.getByText("--backend nftables").waitFor(WAIT);
     await issue.getByRole("link", { name: "host-1" }).click();

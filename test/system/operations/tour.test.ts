@@ -72,7 +72,7 @@ describe.each([
 
   it("runs the README's tour", async () => {
     // The tour changes the rules of this role, which the shop lacks. cache-1 is enforced.
-    await run("README.md", ["ringwall label cache-1 role=db --override tour --wait"]);
+    await run("README.md", ["ringwall label cache-1 role=db --override tour"]);
     const output = await run("README.md", TOUR);
     expect(output).toMatch(/role=api.* → .*tcp\/6432/);
     expect(output).toMatch(/^pulled (\d+) of \1 units/m);

@@ -60,7 +60,7 @@ describe("a change without flags", { timeout: 300_000 }, () => {
     const file = join(plane.directory, "rules.yaml");
     await writeFile(file, rules(5434));
     const applying = runAsTyped(plane, ["apply", file], { columns: 80 });
-    const [repeated, failed] = await Promise.all([applying, run("mode db-1 enforced")]);
+    const [repeated, failed] = await Promise.all([applying, run("label web-2 role=batch")]);
     for (const { code, stderr } of [repeated, failed]) {
       expect(stderr).toContain("db-1: offline");
       expect(code).toBe(7);

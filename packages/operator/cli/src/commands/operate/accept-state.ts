@@ -74,6 +74,9 @@ async function acceptState(session: Session, options: AcceptStateOptions): Promi
     ...(released.length === 0 ? [] : [`no longer quarantined: ${released.join(", ")}`]),
   ];
   out.lines(out.json ? [] : lines);
+  // Without a commit, no policy is rendered, so there is nothing to wait for.
+  if (document.configSequence === 0n)
+    return out.result(document, () => ["hosts keep their policies until the first commit"]);
   const watch = new GenerationWatch(operator, document.generation);
   const converged = await waitForWrite(session, options, watch, "the state is accepted", document);
   out.result({ ...document, converged }, () => convergedLines(converged));

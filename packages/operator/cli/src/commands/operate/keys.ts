@@ -1,4 +1,5 @@
-import { basename, join, resolve } from "node:path";
+import { basename, dirname, join, resolve } from "node:path";
+import { messageOf } from "@ringwall/basics";
 import { count } from "@ringwall/client";
 import {
   contextFile,
@@ -98,9 +99,7 @@ async function init(
   const { out, globals } = session;
   const url = options.url ?? DEFAULT_URL;
   const root = await initKeys(directory, { prefix: globals.prefix, url, nowMs: Date.now() });
-  ignoreLoginsInGit(directory);
-  // `server init` names its keys directory `keys`, and puts the servers' folders beside it.
-  if (basename(resolve(directory)) === "keys") ignoreServerFolders(resolve(directory, ".."));
+  ignoreOlderFolders(session, resolve(directory));
   if (options.format === "kubernetes") {
     const secrets = await kubernetesSecrets(directory, root);
     out.result(secrets, () => verbatim(JSON.stringify(secrets, null, 2)));
@@ -110,6 +109,17 @@ async function init(
     `keys are in ${directory}; keep ${directory}/root offline`,
     `to use them: ringwall --context ${directory}/admin status`,
   ]);
+}
+
+/** An older release wrote no `.gitignore`. These folders may belong to another user, so this only warns. */
+function ignoreOlderFolders({ out }: Session, directory: string): void {
+  try {
+    ignoreLoginsInGit(directory);
+    // `server init` names its keys directory `keys`, and puts the servers' folders beside it.
+    if (basename(directory) === "keys") ignoreServerFolders(dirname(directory));
+  } catch (error) {
+    out.warn(`Git may not ignore every folder with keys: ${messageOf(error)}`);
+  }
 }
 
 async function apply(session: Session, directory: string): Promise<void> {

@@ -32,6 +32,7 @@ export {
 } from "./servers/survey-services.ts";
 export { applyTopology, diffTopology, type TopologyChange } from "./store/apply-topology.ts";
 export { copyStreams } from "./store/copy-streams.ts";
+export { requireOtherCopies } from "./store/replicas.ts";
 export {
   fetchStoreUsage,
   fetchStoreUsages,

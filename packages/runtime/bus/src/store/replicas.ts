@@ -3,6 +3,7 @@ import type { StreamInfo } from "@nats-io/jetstream";
 import type { NatsConnection } from "@nats-io/nats-core";
 import { OperatorError } from "@ringwall/basics";
 import { isClustered } from "../connection/cluster-info.ts";
+import type { Bus } from "../connection/connect.ts";
 import { BusError } from "../errors.ts";
 
 const CLUSTER_REPLICAS = 3;
@@ -29,4 +30,16 @@ export function chooseReplicas(
   if (isClustered(nc)) return wanted ?? Math.max(CLUSTER_REPLICAS, mostReplicas(streams));
   if ((wanted ?? 1) === 1) return 1;
   throw new OperatorError("refused", `${wanted} replicas need a cluster, but NATS is one server`);
+}
+
+/** Throws OperatorError `refused` if a stream has its only copy on this server. */
+export async function requireOtherCopies({ jsm }: Bus, server: string): Promise<void> {
+  const streams: string[] = [];
+  for await (const { config, cluster } of jsm.streams.list())
+    if (config.num_replicas === 1 && cluster?.leader === server) streams.push(config.name);
+  if (streams.length === 0) return;
+  throw new OperatorError("refused", `${server} has the only copy of these streams:`, {
+    lines: streams,
+    hint: "run `ringwall topology apply` first",
+  });
 }

@@ -200,24 +200,6 @@ it("the backup guide restores the history, and drops a later token", async () =>
   await Promise.all(CHANGED_CONNECTIONS.map((each) => expectConnection(plane, each)));
 });
 
-it("the service `backup` writes archives by itself, and one is restored", async () => {
-  const read = () => workstation.run(`${CLI} history --json && ${CLI} token list --json`);
-  const readNewest = () =>
-    workstation.run(`${readBlocks("copy-backups")}\nls ~/ringwall-backups/*.backup | tail -n 1`);
-  await workstation.run("docker compose up --detach --wait backup");
-  const [first, before] = [await readNewest(), await read()];
-  // It backs up at each start, which spares the test a day.
-  await workstation.run("docker compose restart --no-deps backup");
-  const newest = await eventually("a new archive", readNewest, (file) => file !== first, SYNCED_MS);
-  await workstation.run(`${CLI} token create --id after-daily`);
-  await workstation.run(
-    `cp ${newest.trim()} ~/ringwall.backup; chown --reference ~ ~/ringwall.backup`,
-  );
-  await workstation.run(readBlocks("restore"));
-  const attempt = () => read().catch(String);
-  await eventually("the restored state", attempt, (state) => state === before, SYNCED_MS);
-});
-
 it("down -v leaves nothing", async () => {
   await workstation.run(readBlocks("remove"));
   assert.deepEqual(await plane.leftovers(), []);

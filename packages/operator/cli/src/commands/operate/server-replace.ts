@@ -8,6 +8,7 @@ import {
   inspectServers,
   readPeers,
   removePeer,
+  requireOtherCopies,
 } from "@ringwall/bus/client";
 import { findProgram, provideNatsServer, SERVER_DIRECTORY } from "@ringwall/installation";
 import type { Root } from "@ringwall/keys";
@@ -60,6 +61,7 @@ export async function replaceServer(
   {
     await using operator = await connectOperator(admin, out, interrupted);
     requireSurvivors(plan, (await inspectServers(operator.bus, { signal: interrupted })).report);
+    await requireOtherCopies(operator.bus, plan.former.name);
   }
   await stopIfInterrupted(interrupted);
   const { root, folder, omissions } = await writeReplacement(plan, () =>

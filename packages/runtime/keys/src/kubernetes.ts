@@ -3,6 +3,7 @@ import { mkdir, readdir, readFile } from "node:fs/promises";
 import { basename, join } from "node:path";
 import { writeLogin } from "./context.ts";
 import { BACKUP_FOLDER, ROOT_FOLDER, SERVER_FOLDER, SERVICE_NAMES } from "./folders.ts";
+import { IGNORE_FILE } from "./git-ignore.ts";
 import { credentialsFile, keysIn } from "./login.ts";
 import type { Root } from "./root.ts";
 import { readRouteHosts, writeRouteCertificate } from "./route-certificate.ts";
@@ -43,7 +44,9 @@ export async function kubernetesSecrets(
 }> {
   await ensureRouteCertificate(join(directory, SERVER_FOLDER), root);
   const entries = await readdir(directory, { withFileTypes: true });
-  const folders = entries.filter((entry) => entry.isDirectory() && entry.name !== ROOT_FOLDER);
+  const folders = entries.filter(
+    (entry) => entry.isDirectory() && entry.name !== ROOT_FOLDER && !entry.name.startsWith("."),
+  );
   const items = await Promise.all(
     folders.map(async ({ name }): Promise<Secret> => {
       const secret = await folderSecret(directory, name);
@@ -61,7 +64,7 @@ export function keysSecretName(folder: string): string {
 
 /** Returns one folder of a keys directory as a Secret. */
 export async function folderSecret(directory: string, name: string): Promise<Secret> {
-  const files = await readdir(join(directory, name));
+  const files = (await readdir(join(directory, name))).filter((file) => file !== IGNORE_FILE);
   const data = await Promise.all(
     files.map(async (file) => [file, await readFile(join(directory, name, file), "base64")]),
   );

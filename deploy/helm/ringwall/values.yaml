@@ -163,7 +163,8 @@ console:
   # Groups that see everything except flows, and groups that also see flows.
   viewerGroups: []
   observerGroups: []
-  sessionLifetime: 8h
+  # How often a user's groups are checked again, with a silent sign-in.
+  sessionLifetime: 15m
   serviceType: ClusterIP
   # More variables, such as HTTPS_PROXY and NO_PROXY for calls to the provider.
   env: {}

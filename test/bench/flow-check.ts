@@ -1,6 +1,6 @@
 /**
  * Measures the flow-keeper when every workload has 50 callers: its memory, and the time to check a
- * change that enforces all workloads at once.
+ * change that enforces all workloads at once. Then measures what the flow guard adds to a commit.
  */
 import { createHash } from "node:crypto";
 import { mkdtemp, rm } from "node:fs/promises";
@@ -31,10 +31,13 @@ type Draft = MessageInitShape<typeof CommitRequestSchema>;
 const WORKLOADS = Number(process.env.RINGWALL_BENCH_WORKLOADS ?? 10_000);
 const DAYS = Number(process.env.RINGWALL_BENCH_DAYS ?? 1);
 const CHECKS = 5;
+const COMMITS = 9;
 /** The Node options that deploy/ uses for the flow-keeper. */
 const NODE_ARGS = ["--max-semi-space-size=16"];
 const READY_MS = 120_000;
 const CHECK_MS = 60_000;
+const FLEET = { fleet: ["all"] };
+const ENFORCE_ALL = { selector: FLEET, mode: "enforced" };
 
 /** Fills REGISTRY and FLOWS, starts a flow-keeper and runs the checks. */
 export async function bench(): Promise<void> {
@@ -43,7 +46,7 @@ export async function bench(): Promise<void> {
   const directory = await mkdtemp(join(tmpdir(), "ringwall-flow-check-"));
   const bus = await connectBus({ ...nats.access, name: "flow-check-bench" });
   const started: ServiceProcess[] = [];
-  const start = async (service: "version-keeper" | "flow-keeper") => {
+  const start = async (service: "version-keeper" | "flow-keeper", ...args: string[]) => {
     const process = new ServiceProcess({
       service,
       name: `${service}-1`,
@@ -51,14 +54,14 @@ export async function bench(): Promise<void> {
       nodeArgs: NODE_ARGS,
       httpPort: await freePort(),
       logFile: join(directory, `${service}.log`),
-      args: ["--nats-url", nats.url, "--keys", join(await testKeys(), service)],
+      args: ["--nats-url", nats.url, "--keys", join(await testKeys(), service), ...args],
     });
     started.push(process);
     process.start();
     return process;
   };
   try {
-    await start("version-keeper");
+    let versionKeeper = await start("version-keeper");
     const operator = new Operator(bus);
     const documents = tree().filter(({ path }) => !path.includes("/inventory/"));
     await operator.commit(documents, "the tree");
@@ -66,7 +69,21 @@ export async function bench(): Promise<void> {
     const keeper = await start("flow-keeper");
     const isServing = (problem: string) => problem === "";
     await eventually("the flow-keeper", () => keeper.problem(), isServing, READY_MS);
-    await measure(bus, keeper.pid ?? 0, await enforceAll(bus, operator));
+    await measure(bus, keeper.pid ?? 0, await draftOf(bus, operator, ENFORCE_ALL));
+    const drafts = {
+      "closes nothing": await draftOf(bus, operator, { selector: FLEET, mode: "simulation" }),
+      "enforces one": await draftOf(bus, operator, {
+        workload: reported(1)[0]?.id,
+        mode: "enforced",
+      }),
+      "enforces all": await draftOf(bus, operator, ENFORCE_ALL),
+    };
+    for (const guard of ["auto", "off"]) {
+      await versionKeeper.kill();
+      versionKeeper = await start("version-keeper", "--guard", guard);
+      await eventually("the version-keeper", () => versionKeeper.problem(), isServing, READY_MS);
+      for (const [name, draft] of Object.entries(drafts)) await timeCommit(bus, draft, name, guard);
+    }
   } finally {
     await Promise.all(started.map((process) => process.kill()));
     await bus.close();
@@ -123,9 +140,23 @@ async function measure(bus: Bus, pid: number, draft: Draft): Promise<void> {
   }
 }
 
-/** Returns a draft commit that enforces all workloads, after uploading its file. */
-async function enforceAll(bus: Bus, operator: Operator): Promise<Draft> {
-  const inventory = { kind: "Inventory", selector: { fleet: ["all"] }, mode: "enforced" };
+/** Reports the median time of a dry run, which passes the same checks as the commit. */
+async function timeCommit(bus: Bus, draft: Draft, name: string, guard: string): Promise<void> {
+  const request = { ...draft, dryRun: true, override: "a benchmark" };
+  const times: number[] = [];
+  for (let turn = 0; turn < COMMITS; turn += 1) {
+    const sinceMs = performance.now();
+    const { result } = await api(bus).call("config.commit", request, { timeoutMs: CHECK_MS });
+    if (result.case !== "accepted") throw new Error(`${name}: ${result.case}`);
+    times.push(performance.now() - sinceMs);
+  }
+  const ms = Math.round(times.toSorted((a, b) => a - b)[COMMITS >> 1] ?? 0);
+  report({ bench: "flow-check", case: `commit that ${name}`, workloads: WORKLOADS, guard, ms });
+}
+
+/** Returns a draft commit that adds an Inventory, after uploading its file. */
+async function draftOf(bus: Bus, operator: Operator, fields: object): Promise<Draft> {
+  const inventory = { kind: "Inventory", ...fields };
   const { path, text } = document("inventory", "enforced", inventory);
   const data = new TextEncoder().encode(text);
   const sha256 = createHash("sha256").update(data).digest();

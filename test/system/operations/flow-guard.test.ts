@@ -28,7 +28,9 @@ async function commit(plane: ControlPlane, args: readonly string[], stdin?: stri
 describe("the flow guard with default settings", () => {
   it("refuses to cut a recorded flow without --override, but lets a quarantine pass", async () => {
     await using plane = await start();
-    expect(await commit(plane, ["mode", "db-1", "enforced"])).toContain("db-1 is incomplete");
+    await commit(plane, ["mode", "db-1", "enforced"]);
+    expect(await commit(plane, APPLY, ruleset(5434))).toContain("db-1 is incomplete");
+    await commit(plane, APPLY, ruleset(5432));
     await recordFlows(plane.bus);
     for (const flags of [[], ["--dry-run"]]) {
       const refused = await plane.ringwall([...APPLY, ...flags], ruleset(5433));

@@ -110,7 +110,10 @@ function configurationOf(files: Files): Configuration {
 }
 
 function hostsOf(files: Files) {
-  return effectiveWorkloads(configurationOf(files), HOSTS.map((each) => workloadSpec(create(WorkloadRecordSchema, each))));
+  return effectiveWorkloads(
+    configurationOf(files),
+    HOSTS.map((each) => workloadSpec(create(WorkloadRecordSchema, each))),
+  );
 }
 
 function quarantined(files: Files): string[] {

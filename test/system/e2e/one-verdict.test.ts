@@ -87,11 +87,11 @@ async function fileOf(text: string): Promise<string> {
 const apply = async (text: string, ...args: readonly string[]) =>
   must("apply", "-f", await fileOf(text), ...args);
 
-/** Returns the indexes of the tests that `ringwall test` fails. */
+/** Returns the indexes of the tests that `ringwall test --rules-only` fails. */
 async function failing(tests: readonly object[]): Promise<number[]> {
   const document = { kind: "ConnectionTests", name: "all", tests };
   await apply(JSON.stringify(document), "--override", "some are meant to fail");
-  const { failed } = await json("test");
+  const { failed } = await json("test", "--rules-only");
   return failed.map(({ path }: { path: string }) => Number(/tests\[(\d+)/.exec(path)?.[1]));
 }
 

@@ -78,7 +78,10 @@ describe("the console", () => {
 
   it("does not read a missing report as a closed port", () => {
     const { ask, note } = fleet();
-    expect(ask("gone", "22/tcp")?.notes).toEqual([expect.stringContaining("unknown for gone")]);
+    expect(ask("gone", "22/tcp")?.notes).toEqual([
+      expect.stringContaining("unknown for gone"),
+      "no gateway reports on gone, so this may still pass",
+    ]);
     expect(note("gone")).toContain("unknown");
   });
 

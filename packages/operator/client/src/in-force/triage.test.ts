@@ -28,17 +28,19 @@ const RECORDS: MessageInitShape<typeof WorkloadRecordSchema>[] = [
 /** Answers as a control plane whose gateway has forgotten every session. */
 async function call(
   verb: string,
-  body: { filter: { ids: string[] }; ids: string[]; workload: string },
+  body: { filter: { ids: string[] }; ids: string[]; workload: string; version: bigint },
 ) {
   if (verb === "workload.list") {
     const workloads = RECORDS.filter(({ id = "" }) => body.filter.ids.includes(id));
     return create(ListWorkloadsResponseSchema, { workloads });
   }
   if (verb === "status.list") {
-    const workloads = body.ids.map((workload) => ({ workload, headVersion: 2n }));
+    const workloads = body.ids.map((workload) => ({ workload, headVersion: 4n }));
     return create(ListStatusResponseSchema, { workloads });
   }
-  const mode = body.workload === "laptop" ? EnforcementMode.VISIBILITY : EnforcementMode.ENFORCED;
+  const isWeak =
+    body.workload === "laptop" || (body.workload === "weakened" && body.version !== 1n);
+  const mode = isWeak ? EnforcementMode.VISIBILITY : EnforcementMode.ENFORCED;
   return create(GetPolicyResponseSchema, { policy: { mode } });
 }
 

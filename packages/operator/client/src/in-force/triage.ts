@@ -22,6 +22,8 @@ const IDS_PER_CALL = 500;
 const VERDICT_MS = 1000;
 /** Bounds the policies that are read for workloads that no agent enforces. */
 const MAX_CHECKED = 100;
+/** Bounds the policies that are read for a workload whose acknowledged version is unknown. */
+const FORMER_VERSIONS = 16n;
 
 /** Why waiting does not help an enforced workload. */
 export type Obstacle =
@@ -136,13 +138,12 @@ export class Triage {
     return hasHadAgent(facts) ? "pending" : { kind: "no-agent" };
   }
 
-  /** A gateway forgets what an offline agent has acknowledged. That agent may have the previous version. */
+  /** A gateway forgets what an offline agent has acknowledged. That agent may have an earlier version. */
   async #mayRunEnforced(workload: string, facts: Facts): Promise<boolean> {
     const { status } = facts;
     if (!hasHadAgent(facts)) return false;
     if (status === undefined) return true;
-    if (status.session === 0n)
-      return status.headVersion > 1n && this.#isEnforced(workload, status.headVersion - 1n);
+    if (status.session === 0n) return this.#wasEnforced(workload, status.headVersion);
     if (status.ackedVersion === 0n) return status.ackedDigest.length > 0;
     const key = toHex(status.ackedDigest) || workload;
     const mode = this.#modes.get(key) ?? this.#isEnforced(workload, status.ackedVersion);
@@ -151,6 +152,16 @@ export class Triage {
       this.#modes.delete(key);
       throw error;
     });
+  }
+
+  /** True if one of the last versions before `head` was enforced, or none of them is kept. */
+  async #wasEnforced(workload: string, head: bigint): Promise<boolean> {
+    for (let back = 1n; back < head && back <= FORMER_VERSIONS; back += 1n) {
+      const reading = await tryReadPolicy(this.#operator, workload, head - back);
+      if (reading === undefined) return back === 1n;
+      if (reading.policy.mode === EnforcementMode.ENFORCED) return true;
+    }
+    return false;
   }
 
   /** True also for a version that is no longer kept. */

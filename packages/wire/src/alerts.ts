@@ -15,6 +15,7 @@ export const ALERT_EVENTS = [
   "route-share-refused",
   "server-unhealthy",
   "quorum-lost",
+  "backup-overdue",
 ] as const;
 
 export type AlertEvent = (typeof ALERT_EVENTS)[number];

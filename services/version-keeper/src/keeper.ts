@@ -21,6 +21,7 @@ import {
 } from "@ringwall/streams";
 import { AlertSender } from "./alerts/alert-sender.ts";
 import type { Webhooks } from "./alerts/webhooks.ts";
+import { BackupWatch } from "./backup-watch.ts";
 import { BlobStore } from "./commits/blob-store.ts";
 import { Committer } from "./commits/committer.ts";
 import { RollbackTimer } from "./commits/confirm/rollback-timer.ts";
@@ -103,6 +104,7 @@ class Keeper implements ServiceReducer {
   readonly #confirmWatch: RollbackTimer;
   readonly #recovery: Recovery;
   readonly #quarantineNotice: QuarantineNoticeWriter;
+  readonly #backups: BackupWatch;
   readonly #alerts: AlertSender | undefined;
   #moment: StepClock = { wallMs: 0, monotonicMs: 0, random: () => 0 };
   /** True while the partitions of the owned slots are served. */
@@ -202,9 +204,12 @@ class Keeper implements ServiceReducer {
     const parts = { blobs, content, committer, held, head, recovery, timer };
     this.#operations = keeperOperations(context, parts);
     this.#quarantineNotice = new QuarantineNoticeWriter(context);
+    const backups = new BackupWatch(context);
+    this.#backups = backups;
     const { webhooks, infrastructure } = env;
     this.#alerts =
-      webhooks && new AlertSender({ context, held, head, webhooks, infrastructure, folder });
+      webhooks &&
+      new AlertSender({ context, held, head, webhooks, infrastructure, folder, backups });
   }
 
   /** True once all records present at startup have been read. */
@@ -237,6 +242,7 @@ class Keeper implements ServiceReducer {
       inputs,
       alerts,
       hasAlertSinks,
+      overdueBackup: this.#backups.overdue,
       lostQuarantines,
       journalProblem,
     };
@@ -253,6 +259,7 @@ class Keeper implements ServiceReducer {
         this.#checkpoints.start();
         this.#confirmWatch.start();
         this.#recovery.start();
+        this.#backups.start();
         this.#alerts?.initMetrics();
         break;
       case "stop":

@@ -68,6 +68,11 @@ const SIZES_AND_TIMES = ownOptions("RINGWALL_KEEPER_", {
     POSITIVE,
     "size above which VERSIONS is trimmed regardless of age",
   ),
+  backupOverdueMs: ms(
+    2 * DAY_MS,
+    { ...AGE, least: 0 },
+    "time without a backup after which that is a problem; 0: never",
+  ),
   heldCheckMs: ms(10 * SECOND_MS, POSITIVE, "how often the NATS streams are checked for lost data"),
   wantFullMs: ms(
     2 * SECOND_MS,

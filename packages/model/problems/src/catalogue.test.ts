@@ -3,6 +3,7 @@ import {
   Absence,
   AgentState,
   ALERT_EVENTS,
+  OverdueBackupSchema,
   ServiceStatusResponseSchema,
   WorkloadRecordSchema,
   type WorkloadStatus,
@@ -100,6 +101,13 @@ it("names an enforced host that has a key, but has never connected, once", () =>
   ]);
 });
 
+it("an overdue backup is named with its age", () => {
+  const last = { lastUnixMs: BigInt(Date.UTC(2030, 0, 1, 12)), ageMs: 300_000_000n };
+  expect(issues({ overdueBackup: create(OverdueBackupSchema, last) })).toEqual([
+    expect.stringMatching(/^backup-overdue .*made 2030-01-0.*, 3 days ago$/),
+  ]);
+});
+
 it("finds nothing without facts", () => {
   expect(findProblems({})).toEqual([]);
 });
@@ -113,6 +121,7 @@ describe("what releases promise", () => {
       "journals",
       "alert",
       "waiting",
+      "backup-overdue",
       "cluster-policy",
       "followed-route",
       "offline",

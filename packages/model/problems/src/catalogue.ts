@@ -1,5 +1,6 @@
 import type { Facts } from "./facts.ts";
 import type { Finding, ProblemType } from "./problem-type.ts";
+import { BACKUP_PROBLEMS } from "./table/backups.ts";
 import { KUBERNETES_PROBLEMS } from "./table/kubernetes.ts";
 import { ROUTE_PROBLEMS } from "./table/routes.ts";
 import { SERVER_PROBLEMS } from "./table/servers.ts";
@@ -9,6 +10,7 @@ import { WORKLOAD_PROBLEMS } from "./table/workloads.ts";
 const TABLE = {
   ...SERVER_PROBLEMS,
   ...SERVICE_PROBLEMS,
+  ...BACKUP_PROBLEMS,
   ...KUBERNETES_PROBLEMS,
   ...WORKLOAD_PROBLEMS,
   ...ROUTE_PROBLEMS,

@@ -1,6 +1,7 @@
 import type {
   EndpointProblem,
   LeaseFreeze,
+  OverdueBackup,
   RefusedRow,
   RouteProblems,
   ServerReport,
@@ -29,6 +30,7 @@ export interface Facts {
   readonly storeWarnings?: readonly string[] | undefined;
   /** The certificates and credentials that have expired, or soon will. */
   readonly expiries?: readonly NearExpiry[] | undefined;
+  readonly overdueBackup?: OverdueBackup | undefined;
   /** Why the control plane is held. */
   readonly heldReason?: string | undefined;
   readonly waiting?: WaitingCommit | undefined;

@@ -18,6 +18,7 @@ export function serviceFacts(services: readonly ServiceStatusResponse[]): Facts 
   return {
     services,
     storeWarnings: services.find(({ storeWarnings }) => storeWarnings.length > 0)?.storeWarnings,
+    overdueBackup: services.find(({ overdueBackup }) => overdueBackup)?.overdueBackup,
     refusedWrites: [...new Set(services.flatMap(({ refusedWrites }) => refusedWrites))],
     freezes: services.flatMap(({ leaseFreezes }) => leaseFreezes),
     hasAlertSinks: services.some(({ hasAlertSinks }) => hasAlertSinks),

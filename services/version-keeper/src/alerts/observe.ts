@@ -3,6 +3,7 @@ import { findNearExpiries, type InfrastructureHealth } from "@ringwall/bus";
 import { ALERTS, alertSubjects, findProblems } from "@ringwall/problems";
 import { type ConfigLog, readLeaseFreeze, readRouteProblems } from "@ringwall/streams";
 import { ALERT_EVENTS } from "@ringwall/wire";
+import type { BackupWatch } from "../backup-watch.ts";
 import type { KeeperLogs } from "../context.ts";
 import type { HoldMonitor } from "../held/hold-monitor.ts";
 import type { Observation } from "./alert-evaluator.ts";
@@ -17,6 +18,7 @@ const CONDITIONS = ALERT_EVENTS.filter(
 export interface ObserverDeps {
   readonly context: KeeperLogs;
   readonly held: HoldMonitor;
+  readonly backups: BackupWatch;
   readonly infrastructure: (() => InfrastructureHealth) | undefined;
 }
 
@@ -30,6 +32,7 @@ export function* observe(deps: ObserverDeps, fleet: FleetObserver): Task<Observa
   const { storeWarnings, refusedWrites, expiries = [], servers } = deps.infrastructure?.() ?? {};
   const problems = findProblems({
     heldReason: deps.held.reason,
+    overdueBackup: deps.backups.overdue,
     servers,
     storeWarnings,
     refusedWrites,

@@ -39,6 +39,9 @@ const HOST = "127.0.0.1";
 /** The program that runs all services in one process. */
 const ALL_IN_ONE = "control-plane";
 
+/** A development control plane takes sample flows, and needs no backups. */
+const SETTINGS = { RINGWALL_SAMPLE_FLOWS: "accept", RINGWALL_KEEPER_BACKUP_OVERDUE_MS: "0" };
+
 /** Runs nats-server, the services and the agents as supervised child processes. */
 export class Stack implements AsyncDisposable {
   readonly natsUrl: string;
@@ -138,7 +141,7 @@ export class Stack implements AsyncDisposable {
       command,
       args,
       cwd: root,
-      environment: withCompileCache({ RINGWALL_SAMPLE_FLOWS: "accept", ...processEnvironment }),
+      environment: withCompileCache({ ...SETTINGS, ...processEnvironment }),
       logFile: this.#logOf(name),
       say,
       started,

@@ -9,6 +9,7 @@ import type {
   KeylessWorkloads,
   LeaseFreeze,
   MissingPodsStatus,
+  OverdueBackup,
   RenderSummary,
   ServerReport,
 } from "@ringwall/wire";
@@ -64,6 +65,7 @@ export interface ServiceReducer extends Reducer {
     readonly leaseFreezes?: LeaseFreeze[];
     readonly keylessWorkloads?: KeylessWorkloads | undefined;
     readonly hasAlertSinks?: boolean;
+    readonly overdueBackup?: OverdueBackup | undefined;
   };
 }
 

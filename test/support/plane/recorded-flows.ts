@@ -15,14 +15,21 @@ const REQUEST = { timeout: 60_000 };
 /**
  * Stores flow pages for db-1 as its host would. They cover the last `days` days through tomorrow,
  * and their only flow is a recent one from web-1. With `outbound`, db-1 also called that port of web-1.
+ * `workload` and `source` stand in for db-1 and the address of web-1.
  */
-export async function recordFlows(bus: Bus, days = 8, outbound = false): Promise<void> {
+export async function recordFlows(
+  bus: Bus,
+  days = 8,
+  outbound = false,
+  workload = "db-1",
+  source = "10.30.0.1",
+): Promise<void> {
   const nowMs = Date.now();
   const nowS = BigInt(Math.floor(nowMs / 1_000));
   const today = Math.floor(nowMs / 1_000 / DAY_S);
   for (let day = today - days; day <= today + 1; day += 1) {
     const flow = {
-      source: addressBytes("10.30.0.1"),
+      source: addressBytes(source),
       prefixLength: 32,
       protocol: 6,
       port: 5432,
@@ -44,8 +51,8 @@ export async function recordFlows(bus: Bus, days = 8, outbound = false): Promise
       fromUnixS: BigInt(day * DAY_S),
       untilUnixS: BigInt((day + 1) * DAY_S),
     };
-    const asked = create(StoreFlowsRequestSchema, { workload: "db-1", page });
-    const subject = bus.names.internal("flow.store", partitionOf("db-1"));
+    const asked = create(StoreFlowsRequestSchema, { workload, page });
+    const subject = bus.names.internal("flow.store", partitionOf(workload));
     const answer = await bus.nc.request(subject, toBinary(StoreFlowsRequestSchema, asked), REQUEST);
     expect(fromBinary(StoreFlowsResponseSchema, answer.data)).toMatchObject({ stored: true });
   }

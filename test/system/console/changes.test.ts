@@ -146,7 +146,7 @@ describe.skipIf(NO_BROWSER !== "")("the Changes screen", () => {
     await shop.dev.read("label", "web-2", "shelf=lower");
     await open(`&commit=${sequence}`);
     await page.locator(".missing", { hasText: "db-9" }).waitFor();
-    await shop.dev.read("workload", "deregister", "db-9");
+    await shop.dev.read("workload", "deregister", "db-9", "--override", "test");
     await page.locator(".commit-hosts .rollout.good").waitFor();
     await page.getByRole("heading", { name: "Removed since: 1" }).waitFor();
     const { stdout } = await shop.dev.run("trace", `${sequence}`);

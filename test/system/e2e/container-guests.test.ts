@@ -194,7 +194,7 @@ describe("container guests", { timeout: 240_000 }, () => {
   });
 
   it("leave with their host", async () => {
-    await ringwall(["workload", "deregister", "hv-2"]);
+    await ringwall(["workload", "deregister", "hv-2", "--override", "test"]);
     await listed("shop_web_hv-2", (found) => found === undefined);
   });
 

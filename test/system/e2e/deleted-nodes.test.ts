@@ -90,7 +90,7 @@ it("a deleted node leaves the registry, and comes back unless it was revoked", a
   }
 
   await plane.must(["agent", "revoke", "node-1"]);
-  await plane.must(["workload", "deregister", "node-1"]);
+  await plane.must(["workload", "deregister", "node-1", "--override", "test"]);
   await using revoked = startAgent(directory, "new");
   await eventually("the refusal", () => revoked.log().includes("key-revoked"));
   expect((await records()).map(({ id }) => id)).not.toContain("node-1");

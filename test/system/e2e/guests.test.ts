@@ -179,7 +179,7 @@ describe("guests on two hosts", { timeout: 180_000 }, () => {
       await stateIs("SYNCED", id);
       expect(one.rulesOf(address)).toMatchObject({ mode: EnforcementMode.ENFORCED });
       using installs = vi.spyOn(one.guests.enforcer, "apply");
-      await ringwall(["workload", "deregister", id]);
+      await ringwall(["workload", "deregister", id, "--override", "test"]);
       await expect
         .poll(() => installs.mock.lastCall?.[0].guests.get(id), { timeout: DEADLINE_MS })
         .toMatchObject({ isDeparted: true });
@@ -193,7 +193,7 @@ describe("guests on two hosts", { timeout: 180_000 }, () => {
       await stateIs("SYNCED", id);
       expect(one.rulesOf(address)).toMatchObject({ mode });
       await one.setGuest(id);
-      await ringwall(["workload", "deregister", id]);
+      await ringwall(["workload", "deregister", id, "--override", "test"]);
     });
   }
 

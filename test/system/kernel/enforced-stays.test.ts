@@ -132,7 +132,7 @@ kernelSuite("an enforced host", () => {
         "1 workload still enforced, although the inventory no longer requires it: db-1",
       );
       await stays(() => plane.must(["apply", "-f", "-"], RULES(1)));
-      await plane.must(["workload", "deregister", "db-1"]);
+      await plane.must(["workload", "deregister", "db-1", "--override", "test"]);
       await stays(() => admit());
       await applyExample();
       await stays(() => admit(ROLE));

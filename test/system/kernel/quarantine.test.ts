@@ -152,7 +152,7 @@ kernelSuite("a quarantine, with real packets", () => {
       .toEqual(["web>db", "web>lab", "web>office", "db>web", "office>web"]);
     await plane.must(["quarantine", "web", "--release"]);
     await expectBlocked([]);
-    await plane.must(["workload", "deregister", "big"]);
+    await plane.must(["workload", "deregister", "big", "--override", "test"]);
     await plane.must(["delete", "ruleset", "trap"]);
   });
 

@@ -34,7 +34,16 @@ beforeAll(async () => {
   await plane.must(["workload", "admit", "db-1", ...ADMITTED, "role=db"]);
   await plane.must(["apply", "-f", "-"], `${ruleset('"5432"')}---\n${ENFORCED}`);
   await plane.synced(2);
-  await plane.must(["workload", "admit", "pod-1", "--namespace", "shop", "role=db"]);
+  await plane.must([
+    "workload",
+    "admit",
+    "pod-1",
+    "role=db",
+    "--namespace",
+    "shop",
+    "--services",
+    "any",
+  ]);
 }, 240_000);
 
 afterAll(async () => {

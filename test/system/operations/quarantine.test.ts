@@ -124,7 +124,7 @@ describe("ringwall quarantine", () => {
     const policy = async () => (await cli("get policy late-1")).text;
     const isDenying = (text: string) => /deny-from[\s\S]*deny-to/.test(text);
     expect(await eventually("a policy", policy, isDenying, 60_000)).toContain("10.30.0.1/32");
-    await json("workload deregister late-1");
+    await json("workload deregister late-1 --override test");
   });
 
   it("refuses other commits that would lift the quarantine", { tags: "core" }, async () => {
@@ -260,7 +260,7 @@ describe("ringwall quarantine", () => {
 
   it("frees an address of a deregistered workload, and keeps its unit and its forensics host", async () => {
     await json("quarantine web-1 --allow lab-1");
-    await json("workload deregister web-1");
+    await json("workload deregister web-1 --override test");
     const [units] = await documents();
     await json("quarantine web-1 --free 10.30.0.1");
     expect(await json("quarantine --list")).toMatchObject({

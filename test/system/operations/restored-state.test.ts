@@ -62,7 +62,8 @@ describe("a restore does not bring back", { timeout: 480_000 }, () => {
     await joinHost({ text, workloads: ["new-1"] });
     const key = await joinAs("rebuilt");
     await joinAs("demoted", "guest");
-    for (const id of ["removed", "vm"]) await plane.must(["workload", "deregister", id]);
+    for (const id of ["removed", "vm"])
+      await plane.must(["workload", "deregister", id, "--override", "test"]);
     await expect.poll(script, POLL).not.toContain("10.30.9.9");
 
     expect(await restoreStore(plane, archive)).toContain("1 join token with uses left");
@@ -76,7 +77,8 @@ describe("a restore does not bring back", { timeout: 480_000 }, () => {
     // Its new key must not get the labels that the old one had.
     expect(found.demoted?.keys).toEqual([]);
     await expect(joinHost({ text, workloads: ["new-1"] })).rejects.toThrow("token-used-up");
-    for (const id of ["rebuilt", "demoted"]) await plane.must(["workload", "deregister", id]);
+    for (const id of ["rebuilt", "demoted"])
+      await plane.must(["workload", "deregister", id, "--override", "test"]);
   });
 
   it("a commit that was rolled back", { tags: "core" }, async () => {

@@ -120,7 +120,7 @@ it("--wait fails without waiting for a revoked host, until it is deregistered", 
   expect(stderr).toContain("ringwall workload deregister web-1");
   expect(code).toBe(7);
   await plane.stop(["agent"]);
-  expect(await ringwall("workload deregister web-1")).toMatchObject({ code: 0 });
+  expect(await ringwall("workload deregister web-1 --override gone")).toMatchObject({ code: 0 });
   plane.process("agent").start();
   expect(await ringwall("mode web-2 visibility --wait=60")).toMatchObject({ code: 0 });
 });

@@ -103,7 +103,7 @@ describe("CLI output", () => {
   });
 
   it("get workloads omits a deregistered workload whose agent has stopped", async () => {
-    await plane.must(["workload", "deregister", "web-1"]);
+    await plane.must(["workload", "deregister", "web-1", "--override", "test"]);
     await plane.stop(["agent"]);
     await eventually(
       "web-1 is not listed",

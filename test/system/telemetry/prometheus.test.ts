@@ -112,7 +112,7 @@ describe.skipIf(!HAS_PROMETHEUS)("Prometheus with two gateways", { timeout: 360_
   });
 
   it("stops counting a removed host and a guest that is listed again", async () => {
-    await ringwall("workload", "deregister", "web-1");
+    await ringwall("workload", "deregister", "web-1", "--override", "test");
     await host.setGuest("vm-1", "10.88.1.2");
     await expect.poll(readDashboard, WAIT).toEqual({ ...HEALTHY, "Agents synced": 1 });
   });

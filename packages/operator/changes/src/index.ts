@@ -13,6 +13,7 @@ export { findRevertedCommits, readReverts } from "./git/reverted-commits.ts";
 export { readLiveRepos, readOwners } from "./owners/applied-repos.ts";
 export { foreignLines } from "./owners/authority.ts";
 export { indexDigests, splitKey } from "./owners/file-keys.ts";
+export { checkRegistryEdit } from "./registry/check-edit.ts";
 export {
   checkAllFiles,
   checkNewFiles,

@@ -16,13 +16,15 @@ export interface Admission {
   readonly node?: boolean;
   /** The services that it may serve: `<namespace>/<service>` or `<namespace>/*`. "any" removes the list. */
   readonly services?: readonly string[] | "any" | undefined;
+  /** The reason for going past a check, for the audit log. */
+  readonly override?: string;
 }
 
 /** Registers or updates a workload, and returns the registry revision. Throws OperatorError. */
 export async function admitWorkload(operator: Operator, admission: Admission): Promise<bigint> {
   const { id, labels = {}, replace, namespace = "", key, host = "", node = false } = admission;
   const keys = key === undefined ? [] : [key];
-  const { services } = admission;
+  const { services, override = "" } = admission;
   const list =
     services === "any"
       ? { clearAllowedServices: true }
@@ -34,9 +36,21 @@ export async function admitWorkload(operator: Operator, admission: Admission): P
     keys,
     host,
     node,
+    override,
     keepLabels: replace !== true,
     ...list,
   };
   const answer = await operator.call("workload.admit", request, { partition: partitionOf(id) });
   return unwrapResponse("workload.admit", answer).revision;
+}
+
+/** Removes a workload, and returns the registry revision, or 0 if there was none. Throws OperatorError. */
+export async function deregisterWorkload(
+  operator: Operator,
+  id: string,
+  override = "",
+): Promise<bigint> {
+  const options = { partition: partitionOf(id) };
+  const answer = await operator.call("workload.deregister", { id, override }, options);
+  return unwrapResponse("workload.deregister", answer).revision;
 }

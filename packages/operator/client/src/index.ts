@@ -1,7 +1,7 @@
 export { clockText, count, isoTime, sanitizeControlCharacters, timeText } from "@ringwall/basics";
 export { PARTITIONS } from "@ringwall/streams";
 export { parseDuration } from "@ringwall/text-formats/duration";
-export { type Admission, admitWorkload } from "./admit-workload.ts";
+export { type Admission, admitWorkload, deregisterWorkload } from "./admit-workload.ts";
 export {
   type AlwaysAcceptPort,
   alwaysAcceptPorts,
@@ -223,7 +223,7 @@ export { planQuarantines, selectQuarantines, selectWorkloads } from "./quarantin
 export { findUnenforced } from "./quarantine/unenforced.ts";
 export { readPrefixes } from "./read-prefixes.ts";
 export { readSelector } from "./read-selector.ts";
-export { listWorkloads, type Registry } from "./registry.ts";
+export { latestRevision, listWorkloads, type Registry } from "./registry.ts";
 export {
   fleetTestFindings,
   labelChangeSides,

@@ -41,3 +41,8 @@ export async function listWorkloads(
   }
   throw new OperatorError("transport", `the registry exceeds ${PAGES_LIMIT} pages`);
 }
+
+/** Returns the highest of some registry revisions. */
+export function latestRevision(revisions: readonly (bigint | undefined)[]): bigint {
+  return BigInt(revisions.reduce((most, each = 0n) => Math.max(most, Number(each)), 0));
+}

@@ -7,7 +7,7 @@ import type { LiveFile } from "./live-file.ts";
 import type { Operator } from "./operator.ts";
 
 /** The console's worker must serve other queries while it parses a large tree. */
-const SLICE_MS = 30;
+const FILES_PER_SLICE = 50;
 
 /** The parsed files of one commit. */
 export interface ParsedFiles extends ParsedTree {
@@ -58,15 +58,12 @@ export class TreeReader {
       else remote.push(file);
     }
     const texts = await downloadTexts(operator, remote, skipsLost);
-    let beganMs = performance.now();
-    for (const file of remote) {
+    for (const [at, file] of remote.entries()) {
+      if (at > 0 && at % FILES_PER_SLICE === 0) await new Promise((resolve) => setTimeout(resolve));
       const text = texts.get(toHex(file.sha256));
       if (text === undefined) continue;
       this.#documents.put(file.layer, file.path, text);
       this.#held.set(nameOf(file), file);
-      if (performance.now() - beganMs < SLICE_MS) continue;
-      await new Promise((resolve) => setTimeout(resolve));
-      beganMs = performance.now();
     }
     const lost = remote.map(nameOf).filter((name) => !this.#held.has(name));
     return { ...this.#documents.effective(), lost };

@@ -101,7 +101,7 @@ describe("routes with clusterIP while Ringwall and the service move", () => {
         await payments.expectShares(checkout, { vm: 1 }, 50);
       } finally {
         for (const stop of stops) await stop();
-        await ringwall("workload", "deregister", "pay-vm");
+        await ringwall("workload", "deregister", "pay-vm", "--override", "test");
       }
     },
   );

@@ -19,7 +19,10 @@ export class Fleet implements AsyncDisposable {
   async admit(id: string, ...args: readonly string[]): Promise<GuestHost> {
     const identity = args.includes("--node") ? ["--key", AGENT_KEY] : ADMITTED;
     await this.#plane.must(["workload", "admit", id, ...identity, ...args]);
-    this.#ending.defer(async () => void (await this.#plane.must(["workload", "deregister", id])));
+    this.#ending.defer(
+      async () =>
+        void (await this.#plane.must(["workload", "deregister", id, "--override", "test"])),
+    );
     return this.#ending.use(new GuestHost(id, this.#plane.nats.url, this.#plane.directory));
   }
 

@@ -1,8 +1,6 @@
 /** The checks of what a change does to hosts. */
-import { abbreviateLines, count, OperatorError } from "@ringwall/basics";
+import { count, OperatorError } from "@ringwall/basics";
 import type { Check } from "./facts.ts";
-
-const MAX_LISTED = 10;
 
 /** Refuses a route that would take over a Service that Ringwall needs. */
 export const essential: Check = ({ essential: [first, ...lines] = [] }) =>
@@ -60,21 +58,18 @@ export const frozen: Check = ({ modes }, { expectFrozen = 0 }) => {
   });
 };
 
-/** Deny rules forget a removed host, and its login can no longer be revoked. */
-export const logins: Check = ({ logins: ids = [] }, { override }) => {
-  const [first] = ids;
-  if (first === undefined || override) return undefined;
-  const who = ids.length === 1 ? first : count(ids.length, "host");
-  return new OperatorError("refused", `${who} can still log in; nothing was written`, {
-    lines: [
-      ...(ids.length === 1 ? [] : abbreviateLines(ids, MAX_LISTED)),
-      "Deny rules forget a removed host, and its login can no longer be revoked.",
-      "To remove it all the same, add --override REASON.",
-    ],
-    hint: `first end its login: ringwall agent revoke ${first} --keys KEYS`,
-    data: { logins: ids },
+/** Refuses to remove a host that is connected, or can still log in. */
+export const members: Check = ({ members: hosts = [] }, { override }) =>
+  (override ? [] : hosts).map(({ id, isConnected }) => {
+    const state = isConnected ? "is connected" : "can still log in";
+    return new OperatorError("refused", `${id} ${state}; nothing was written`, {
+      lines: [
+        "Deny rules forget a removed host, and its login can no longer be revoked.",
+        "To remove it all the same, add --override REASON.",
+      ],
+      hint: `revoke it first, with the root keys: ringwall agent revoke ${id} --keys KEYS`,
+    });
   });
-};
 
 function expectedText(expected: number | undefined): string {
   return expected === undefined ? "" : `, ${expected} expected`;

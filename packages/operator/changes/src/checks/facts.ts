@@ -23,8 +23,8 @@ export interface ChangeFacts {
   /** What the change's routes would take over although Ringwall needs it. */
   readonly essential?: readonly string[];
   readonly modes?: ModeEffect;
-  /** The hosts that a change of the registry would remove while they can still log in. */
-  readonly logins?: readonly string[];
+  /** The hosts that a change of the registry would remove while they are still part of the fleet. */
+  readonly members?: readonly { readonly id: string; readonly isConnected: boolean }[];
   /**
    * The version-keeper decides about roles, tests and flows as it stores a commit. So only a plan,
    * which it never sees, and a change of the registry need these three.

@@ -1,5 +1,13 @@
 import { type FindingLine, OperatorError } from "@ringwall/basics";
-import { count, listWorkloads, mapParallel, type Operator } from "@ringwall/client";
+import { checkRegistryEdit } from "@ringwall/changes";
+import {
+  count,
+  latestRevision,
+  listWorkloads,
+  mapParallel,
+  type Operator,
+  type RegistryWrite,
+} from "@ringwall/client";
 import { errorAt, type Host, warningAt } from "@ringwall/host-import";
 import { partitionOf } from "@ringwall/streams";
 import { type WorkloadRecord, WorkloadSource } from "@ringwall/wire";
@@ -12,6 +20,7 @@ export interface Registration {
   readonly changed: readonly string[];
   readonly same: number;
   readonly findings: readonly FindingLine[];
+  readonly write: RegistryWrite;
 }
 
 interface Write {
@@ -22,16 +31,18 @@ interface Write {
 
 /**
  * Registers hosts as workloads, and writes only those that differ from the registry. Throws
- * OperatorError `refused` before any write if a host is a Kubernetes pod, or if it would lose a
- * source label and `replace` is false.
+ * OperatorError `refused` before any write if a host is a Kubernetes pod, if it would lose a source
+ * label and `replace` is false, or if a check fails.
  */
 export async function registerHosts(
   session: Session,
   hosts: readonly Host[],
-  replace: boolean,
+  options: { readonly replace?: boolean; readonly override?: string },
 ): Promise<Registration> {
   const operator = await session.operator();
-  const records = new Map((await listWorkloads(operator)).workloads.map((each) => [each.id, each]));
+  const replace = options.replace === true;
+  const { workloads: before, revision } = await listWorkloads(operator);
+  const records = new Map(before.map((each) => [each.id, each]));
   const conflicts = hosts.flatMap((host) => findConflict(host, records.get(host.id), replace));
   if (conflicts.length > 0) {
     const message = `conflicts with ${count(conflicts.length, "workload")}; nothing was registered`;
@@ -39,20 +50,33 @@ export async function registerHosts(
   }
   const findings: FindingLine[] = [];
   const writes = hosts.flatMap((host) => planWrite(host, records.get(host.id), findings));
+  const edits = writes.map(({ host: { id, labels, addresses }, setsAddresses }) => ({
+    id,
+    labels,
+    addresses: setsAddresses ? addresses : undefined,
+  }));
+  const draft = { records: before, written: edits, removed: [] };
+  findings.push(...(await checkRegistryEdit(session, options, draft)));
   const progress = new Progress(session, "hosts");
   let done = 0;
-  const accepted = await mapParallel(writes, async (write) => {
-    const isAccepted = await send(operator, write, findings);
+  const revisions = await mapParallel(writes, async (write) => {
+    const stored = await send(operator, write, options.override ?? "", findings);
     done += 1;
     progress.show("registering", done, writes.length);
-    return isAccepted;
+    return stored;
   }).finally(() => progress.clear());
-  const written = writes.filter((_write, index) => accepted[index]);
+  const written = writes.filter((_write, index) => revisions[index] !== undefined);
   return {
     added: written.filter(({ existing }) => existing === undefined).map(({ host }) => host.id),
     changed: written.filter(({ existing }) => existing !== undefined).map(({ host }) => host.id),
     same: hosts.length - writes.length,
     findings,
+    // An unchanged host counts too, so that a repeated import still waits for the first one.
+    write: {
+      revision: latestRevision([revision, ...revisions]),
+      ids: hosts.map(({ id }) => id),
+      before,
+    },
   };
 }
 
@@ -99,8 +123,13 @@ function planWrite(
   return setsAddresses || setsLabels ? [{ host, existing, setsAddresses }] : [];
 }
 
-/** Sends one write and records the registrar's objections. Returns false if nothing was stored. */
-async function send(operator: Operator, write: Write, findings: FindingLine[]): Promise<boolean> {
+/** Sends one write and records the registrar's objections. Returns its revision, if it was stored. */
+async function send(
+  operator: Operator,
+  write: Write,
+  override: string,
+  findings: FindingLine[],
+): Promise<bigint | undefined> {
   const { host, existing } = write;
   const { id, labels } = host;
   const options = { partition: partitionOf(id) };
@@ -112,13 +141,17 @@ async function send(operator: Operator, write: Write, findings: FindingLine[]): 
     outbounds: existing?.outbounds ?? [],
     attributes: existing?.attributes ?? {},
     draining: existing?.draining ?? false,
+    override,
   };
-  const { error, problems } = write.setsAddresses
+  const { error, problems, revision } = write.setsAddresses
     ? await operator.call("workload.report", report, options)
-    : { ...(await operator.call("workload.admit", { id, labels }, options)), problems: [] };
+    : {
+        ...(await operator.call("workload.admit", { id, labels, override }, options)),
+        problems: [],
+      };
   for (const { code, message, refused } of problems) {
     findings.push((refused ? errorAt : warningAt)(host, code, id, message));
   }
   if (error !== undefined) findings.push(errorAt(host, error.code, id, error.message));
-  return error === undefined;
+  return error === undefined ? revision : undefined;
 }

@@ -50,11 +50,11 @@ const EXTRACTORS: {
     ...(error && { error }),
   }),
   "config.test-alert": ({ sink }) => sink,
-  "workload.report": ({ id }, { changed, error }) =>
-    changed || error !== undefined ? id : undefined,
-  "workload.admit": ({ id, allowedServices, clearAllowedServices }) =>
-    `${id}${servicesText(allowedServices) || (clearAllowedServices ? ", services any" : "")}`,
-  "workload.deregister": ({ id }) => id,
+  "workload.report": ({ id, override }, { changed, error }) =>
+    changed || error !== undefined ? `${id}${overrideText(override)}` : undefined,
+  "workload.admit": ({ id, allowedServices, clearAllowedServices, override }) =>
+    `${id}${servicesText(allowedServices) || (clearAllowedServices ? ", services any" : "")}${overrideText(override)}`,
+  "workload.deregister": ({ id, override }) => `${id}${overrideText(override)}`,
   "agent.revoke": ({ id }) => id,
   "lease.lift": ({ reason }) => reason,
   "token.create": ({ token }) =>
@@ -89,6 +89,10 @@ export function extractAuditData(
 
 function servicesText(list: ServiceList | undefined): string {
   return list === undefined ? "" : `, services ${list.patterns.join(" ") || "none"}`;
+}
+
+function overrideText(reason: string | undefined): string {
+  return reason ? `, override: ${reason}` : "";
 }
 
 function extractCommitData(

@@ -28,8 +28,10 @@ import { registerHosts } from "../../import/register-hosts.ts";
 import { verbatim } from "../../output/out.ts";
 import { type CommandContext, type Session, withSession } from "../../session.ts";
 import { showWarnings } from "../shared/commit-result.ts";
+import { addRegistryOptions, type RegistryOptions } from "../shared/options.ts";
+import { reportRegistryWrite } from "../shared/registry-result.ts";
 
-interface HostOptions extends OutputRepoOptions {
+interface HostOptions extends OutputRepoOptions, RegistryOptions {
   readonly apply?: true;
   readonly replace?: true;
   readonly addresses: boolean;
@@ -104,12 +106,13 @@ export function importAnsibleCommand(context: CommandContext): Command {
 }
 
 function addHostOptions(command: Command): Command {
-  return addOutputRepoOptions(command, "apply")
+  addOutputRepoOptions(command, "apply")
     .option("--full-names", "keep the domain in workload ids, with - for each dot")
     .option("--skip-invalid", "import the other hosts if some entries cannot be used")
     .option("--apply", "register the hosts instead of printing documents")
     .option("--replace", "with --apply or --repo, allow changing or removing labels of known hosts")
     .option("--no-addresses", "ignore the file's addresses, so that the agents report them");
+  return addRegistryOptions(command);
 }
 
 /** Parses a comma-separated list. A repeated option extends the list. */
@@ -145,6 +148,8 @@ async function importHosts(
   if (options.replace && !options.apply && options.repo === undefined) {
     throw new OperatorError("usage", "--replace requires --apply or --repo");
   }
+  if (options.override !== undefined && !options.apply)
+    throw new OperatorError("usage", "--override requires --apply");
   const repo = await readOutputRepo(session, options);
   const file = path === "-" ? "stdin" : path;
   const text = await (path === "-" ? readInventoryInput(session.context) : readInventoryText(path));
@@ -170,7 +175,7 @@ async function importHosts(
       : { ...finding, warning: true, message: `skipped: ${finding.message}` },
   );
   const replace = options.replace === true;
-  if (options.apply) return applyHosts(session, hosts, warnings, replace);
+  if (options.apply) return applyHosts(session, hosts, warnings, options);
   showWarnings(session, warnings);
   const written = repo && (await addDocuments(session, repo, hostDocuments(repo, hosts), replace));
   session.out.result(
@@ -190,9 +195,9 @@ async function applyHosts(
   session: Session,
   hosts: readonly Host[],
   warnings: readonly FindingLine[],
-  replace: boolean,
+  options: HostOptions,
 ): Promise<void> {
-  const registration = await registerHosts(session, hosts, replace);
+  const registration = await registerHosts(session, hosts, options);
   const { added, changed, same } = registration;
   const findings = [...warnings, ...registration.findings];
   const counts = `${added.length} added, ${changed.length} changed, ${same} the same`;
@@ -206,7 +211,6 @@ async function applyHosts(
     });
   }
   showWarnings(session, findings);
-  session.out.result({ hosts: hosts.map(hostJson), added, changed, same, findings }, () => [
-    summary,
-  ]);
+  const document = { hosts: hosts.map(hostJson), added, changed, same, findings };
+  await reportRegistryWrite(session, options, registration.write, document, [summary]);
 }

@@ -1,5 +1,12 @@
 import { type FindingLine, OperatorError } from "@ringwall/basics";
-import { count, listWorkloads, mapParallel, type Operator, unwrapResponse } from "@ringwall/client";
+import { checkRegistryEdit } from "@ringwall/changes";
+import {
+  count,
+  deregisterWorkload,
+  latestRevision,
+  listWorkloads,
+  mapParallel,
+} from "@ringwall/client";
 import { type KubernetesProblem, kubernetesReports } from "@ringwall/kubernetes";
 import { partitionOf } from "@ringwall/streams";
 import {
@@ -18,12 +25,14 @@ import { readKubernetesFile } from "../../input/kubernetes-file.ts";
 import { readInput } from "../../input/read-input.ts";
 import { readStandardInput } from "../../input/standard-input.ts";
 import { type CommandContext, type Session, withSession } from "../../session.ts";
+import { addRegistryOptions, type RegistryOptions } from "../shared/options.ts";
+import { reportRegistryWrite } from "../shared/registry-result.ts";
 import { importAnsibleCommand, importCsvCommand } from "./import-hosts.ts";
 
 /** Maximum input file size in bytes: about 20,000 pods in kubectl's JSON output. */
 const CLUSTER_LIMIT_BYTES = 256 * 1024 * 1024;
 
-interface ImportOptions extends OutputRepoOptions {
+interface ImportOptions extends OutputRepoOptions, RegistryOptions {
   readonly file: readonly string[];
   readonly policies?: true;
   readonly strict?: true;
@@ -32,17 +41,10 @@ interface ImportOptions extends OutputRepoOptions {
   readonly dryRun?: true;
 }
 
-interface ImportResult {
-  readonly workloads: number;
-  readonly changed: number;
-  readonly removed: readonly string[];
-  readonly findings: readonly FindingLine[];
-}
-
 /** `ringwall import`. */
 export function importCommand(context: CommandContext): Command {
   const command = new Command().description("Imports workloads from other systems.");
-  addOutputRepoOptions(command.command("kubernetes"))
+  const kubernetes = addOutputRepoOptions(command.command("kubernetes"))
     .summary("register pods, or translate network policies")
     .description(
       "Registers the running pods in the output of `kubectl get pods,svc -A -o json`, with " +
@@ -56,6 +58,7 @@ export function importCommand(context: CommandContext): Command {
       new Option("--policies", "print the network policies as rulesets").conflicts([
         "prune",
         "dryRun",
+        "override",
       ]),
     )
     .option(
@@ -64,10 +67,10 @@ export function importCommand(context: CommandContext): Command {
     )
     .option("--replace", "with --repo, allow changing the rulesets of an earlier import")
     .option("--prune", "remove registered pods that are not in the files")
-    .option("--dry-run", "show what would be registered, change nothing")
-    .action((options: ImportOptions, self: Command) =>
-      withSession(context, self, (session) => importKubernetes(session, options)),
-    );
+    .option("--dry-run", "show what would be registered, change nothing");
+  addRegistryOptions(kubernetes).action((options: ImportOptions, self: Command) =>
+    withSession(context, self, (session) => importKubernetes(session, options)),
+  );
   return command.addCommand(importCsvCommand(context)).addCommand(importAnsibleCommand(context));
 }
 
@@ -95,18 +98,50 @@ async function importKubernetes(session: Session, options: ImportOptions): Promi
     ]);
     return;
   }
+  await registerPods(session, reports, findings, options);
+}
+
+async function registerPods(
+  session: Session,
+  reports: readonly ReportWorkloadRequest[],
+  problems: readonly FindingLine[],
+  options: ImportOptions,
+): Promise<void> {
+  const { override } = options;
   const operator = await session.operator();
-  const answers = await mapParallel(reports, (report) => register(operator, report));
-  const imported: ImportResult = {
-    workloads: reports.length,
-    changed: answers.filter(({ changed }) => changed).length,
-    removed: options.prune ? await prune(operator, reports) : [],
-    findings: [
-      ...findings,
-      ...answers.flatMap((answer, index) => answerFindings(reports[index], answer)),
-    ],
-  };
-  reportImport(session, imported);
+  const { workloads: records, revision: listed } = await listWorkloads(operator);
+  const present = new Set(reports.map(({ id }) => id));
+  const removed = (options.prune ? records : [])
+    .filter(({ source, id }) => source === WorkloadSource.KUBERNETES && !present.has(id))
+    .map(({ id }) => id);
+  const draft = { records, written: reports, removed, areGone: true };
+  const warnings = await checkRegistryEdit(session, options, draft);
+  const answers = await mapParallel(reports, (report) =>
+    operator.call(
+      "workload.report",
+      { ...report, override },
+      { partition: partitionOf(report.id) },
+    ),
+  );
+  const removals = await mapParallel(removed, (id) => deregisterWorkload(operator, id, override));
+  const findings = [
+    ...problems,
+    ...answers.flatMap((answer, index) => answerFindings(reports[index], answer)),
+    ...warnings,
+  ];
+  const changed = answers.filter((answer) => answer.changed).length;
+  const data = { workloads: reports.length, changed, removed, findings };
+  const summary = `${count(reports.length, "workload")}, ${changed} changed, ${removed.length} removed`;
+  const refused = findings.filter(({ warning }) => !warning).length;
+  if (refused > 0)
+    throw new OperatorError("invalid", `${summary}; rejected entries: ${refused}`, {
+      findings,
+      data,
+    });
+  for (const { path, message } of findings) session.out.warn(`${path}: ${message}`);
+  const revision = latestRevision([listed, ...answers.map((each) => each.revision), ...removals]);
+  const write = { revision, ids: [...present, ...removed], before: records };
+  await reportRegistryWrite(session, options, write, data, [summary]);
 }
 
 /**
@@ -126,52 +161,12 @@ function requireCompleteInput(pods: number, problems: readonly KubernetesProblem
   });
 }
 
-function reportImport({ out }: Session, imported: ImportResult): void {
-  const refused = imported.findings.filter((finding) => !finding.warning);
-  const summary =
-    `${count(imported.workloads, "workload")}, ${imported.changed} changed, ` +
-    `${imported.removed.length} removed`;
-  if (refused.length > 0) {
-    throw new OperatorError("invalid", `${summary}; rejected entries: ${refused.length}`, {
-      findings: imported.findings,
-      data: { ...imported },
-    });
-  }
-  for (const { path, message } of imported.findings) out.warn(`${path}: ${message}`);
-  out.result(imported, () => [summary]);
-}
-
 async function readDocument(file: string, context: CommandContext): Promise<unknown> {
   const bytes =
     file === "-"
       ? await readStandardInput(context, CLUSTER_LIMIT_BYTES)
       : await readInput(file, CLUSTER_LIMIT_BYTES);
   return readKubernetesFile(file === "-" ? "stdin" : file, bytes);
-}
-
-function register(
-  operator: Operator,
-  report: ReportWorkloadRequest,
-): Promise<ReportWorkloadResponse> {
-  return operator.call("workload.report", report, { partition: partitionOf(report.id) });
-}
-
-async function prune(
-  operator: Operator,
-  reports: readonly ReportWorkloadRequest[],
-): Promise<readonly string[]> {
-  const present = new Set(reports.map(({ id }) => id));
-  const { workloads } = await listWorkloads(operator);
-  const gone = workloads
-    .filter(({ source, id }) => source === WorkloadSource.KUBERNETES && !present.has(id))
-    .map(({ id }) => id);
-  await mapParallel(gone, async (id) =>
-    unwrapResponse(
-      "workload.deregister",
-      await operator.call("workload.deregister", { id }, { partition: partitionOf(id) }),
-    ),
-  );
-  return gone;
 }
 
 function problemFinding({ object, code, message }: KubernetesProblem): FindingLine {

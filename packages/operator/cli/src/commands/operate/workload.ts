@@ -1,14 +1,22 @@
 import { OperatorError } from "@ringwall/basics";
-import { admitWorkload, missingWorkload, unwrapResponse } from "@ringwall/client";
-import { partitionOf } from "@ringwall/streams";
+import { checkRegistryEdit } from "@ringwall/changes";
+import {
+  admitWorkload,
+  deregisterWorkload,
+  listWorkloads,
+  missingWorkload,
+} from "@ringwall/client";
 import { isWorkloadId } from "@ringwall/wire";
 import { Command } from "commander";
 import { readServiceList, serviceListText } from "../../input/service-list.ts";
 import { readWorkloadName } from "../../input/workload-name.ts";
 import { type CommandContext, type Session, withSession } from "../../session.ts";
 import { readLabelChanges } from "../change/label.ts";
+import { showWarnings } from "../shared/commit-result.ts";
+import { addRegistryOptions, type RegistryOptions } from "../shared/options.ts";
+import { reportRegistryWrite } from "../shared/registry-result.ts";
 
-interface AdmitOptions {
+interface AdmitOptions extends RegistryOptions {
   readonly namespace?: string;
   readonly services?: readonly string[];
   readonly key?: string;
@@ -20,7 +28,7 @@ interface AdmitOptions {
 /** `ringwall workload admit|deregister`. */
 export function workloadCommand(context: CommandContext): Command {
   const workload = new Command();
-  workload
+  const admitting = workload
     .command("admit")
     .summary("register a workload manually")
     .description(
@@ -30,7 +38,10 @@ export function workloadCommand(context: CommandContext): Command {
     )
     .argument("<id>", "workload id")
     .argument("[labels...]", "key=value labels to register the workload with")
-    .option("--namespace <name>", "namespace whose services the workload may serve")
+    .option(
+      "--namespace <name>",
+      "namespace whose services the workload may serve; needs --services",
+    )
     .option(
       "--services <services...>",
       "replace the services that it may serve: shop/api, 'shop/*', none or any",
@@ -41,21 +52,23 @@ export function workloadCommand(context: CommandContext): Command {
       "make it a guest, such as a container or VM, that this host's agent enforces",
     )
     .option("--node", "make it a Kubernetes node, whose agent enforces the pods scheduled on it")
-    .option("--replace", "replace all labels that the workload was registered with")
-    .action((id: string, labels: string[], options: AdmitOptions, command: Command) =>
+    .option("--replace", "replace all labels that the workload was registered with");
+  addRegistryOptions(admitting).action(
+    (id: string, labels: string[], options: AdmitOptions, command: Command) =>
       withSession(context, command, (session) => admit(session, id, labels, options)),
-    );
-  workload
+  );
+  const removing = workload
     .command("deregister")
     .summary("remove a workload and its endpoints")
     .description(
       "Removes a workload, so it is no longer a peer in any policy. Its agent keeps its last " +
-        "policy. If the workload returns, it continues with a higher version.",
+        "policy. If the workload returns, it continues with a higher version.\nA host " +
+        "that is connected or can still log in is refused: run `ringwall agent revoke` first.",
     )
-    .argument("<id>", "workload id, or a pod's namespace/name", readWorkloadName)
-    .action((id: string, _options: unknown, command: Command) =>
-      withSession(context, command, (session) => deregister(session, id)),
-    );
+    .argument("<id>", "workload id, or a pod's namespace/name", readWorkloadName);
+  addRegistryOptions(removing).action((id: string, options: RegistryOptions, command: Command) =>
+    withSession(context, command, (session) => deregister(session, id, options)),
+  );
   return workload;
 }
 
@@ -81,28 +94,46 @@ async function admit(
       "`workload admit` cannot remove labels with key-; use --replace",
     );
   }
+  const { namespace } = options;
+  if (namespace && options.services === undefined) {
+    throw new OperatorError("usage", "--namespace needs the services that the workload may serve", {
+      hint: `add --services ${namespace}/NAME, --services '${namespace}/*' for all, or --services none`,
+    });
+  }
   const services = options.services && readServiceList(options.services);
-  const admission = { ...options, id, labels: set, services };
-  const revision = await admitWorkload(await session.operator(), admission);
+  const operator = await session.operator();
+  const { workloads: records } = await listWorkloads(operator);
+  const kept = options.replace ? undefined : records.find((each) => each.id === id)?.labels;
+  const written = [{ id, labels: { ...kept, ...set } }];
+  const warnings = await checkRegistryEdit(session, options, { records, written, removed: [] });
+  const revision = await admitWorkload(operator, { ...options, id, labels: set, services });
+  showWarnings(session, warnings);
   const list = Array.isArray(services) && { allowedServices: services };
-  session.out.result(
-    { workload: id, labels: set, revision, ...(host && { host }), ...list },
-    () => [
-      `admitted ${id}${host ? ` as a guest of ${host}` : ""}: registry revision ${revision}`,
-      ...(services === undefined ? [] : [`may serve: ${serviceListText(services)}`]),
-    ],
-  );
+  const document = {
+    workload: id,
+    labels: set,
+    revision,
+    ...(host && { host }),
+    ...list,
+    warnings,
+  };
+  await reportRegistryWrite(session, options, { revision, ids: [id], before: records }, document, [
+    `admitted ${id}${host ? ` as a guest of ${host}` : ""}: registry revision ${revision}`,
+    ...(services === undefined ? [] : [`may serve: ${serviceListText(services)}`]),
+  ]);
 }
 
-async function deregister(session: Session, id: string): Promise<void> {
+async function deregister(session: Session, id: string, options: RegistryOptions): Promise<void> {
   checkId(id);
   const operator = await session.operator();
-  const { revision } = unwrapResponse(
-    "workload.deregister",
-    await operator.call("workload.deregister", { id }, { partition: partitionOf(id) }),
-  );
+  const { workloads: records } = await listWorkloads(operator);
+  const removed = records.some((each) => each.id === id) ? [id] : [];
+  const warnings = await checkRegistryEdit(session, options, { records, written: [], removed });
+  const revision = await deregisterWorkload(operator, id, options.override);
   if (revision === 0n) throw await missingWorkload(operator, id);
-  session.out.result({ workload: id, removed: true, revision }, () => [
+  showWarnings(session, warnings);
+  const document = { workload: id, removed: true, revision, warnings };
+  await reportRegistryWrite(session, options, { revision, ids: [id], before: records }, document, [
     `removed ${id}: registry revision ${revision}`,
   ]);
 }

@@ -159,3 +159,15 @@ export function addCommitOptions(
     if (!without.some((flag) => flag === option.long)) command.addOption(option);
   return addWaitOptions(command);
 }
+
+/** The options of a command that writes to the registry. */
+export interface RegistryOptions extends WaitOptions {
+  readonly override?: string;
+}
+
+/** Adds `--override`, `--wait` and `--no-wait` to a command that writes to the registry. */
+export function addRegistryOptions(command: Command): Command {
+  const help =
+    "go ahead even if a connection test fails or recorded traffic is cut; the reason is audited";
+  return addWaitOptions(command.option("--override <reason>", help));
+}

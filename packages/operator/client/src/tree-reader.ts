@@ -6,9 +6,6 @@ import { textOf } from "./bytes.ts";
 import type { LiveFile } from "./live-file.ts";
 import type { Operator } from "./operator.ts";
 
-/** The console's worker must serve other queries while it parses a large tree. */
-const FILES_PER_SLICE = 50;
-
 /** The parsed files of one commit. */
 export interface ParsedFiles extends ParsedTree {
   /** The files that were left out, because the blob store has lost them, as `<layer>/<path>`. */
@@ -21,6 +18,8 @@ export interface TreeReadOptions {
   readonly putLocal?: ((documents: PolicyTree, file: LiveFile) => boolean) | undefined;
   /** If true, a lost file is no error, so that it can still be replaced. */
   readonly skipsLost?: boolean;
+  /** Awaited after each file that was parsed, so that the caller can do other work. */
+  readonly pause?: () => Promise<void>;
 }
 
 /** Downloads and parses only the files that differ from those of its previous read. */
@@ -43,7 +42,7 @@ export class TreeReader {
   async #read(
     operator: Operator,
     files: readonly LiveFile[],
-    { putLocal, skipsLost = false }: TreeReadOptions,
+    { putLocal, skipsLost = false, pause }: TreeReadOptions,
   ): Promise<ParsedFiles> {
     const wanted = new Map(files.map((file) => [nameOf(file), file]));
     for (const [name, { layer, path, sha256 }] of this.#held) {
@@ -58,12 +57,12 @@ export class TreeReader {
       else remote.push(file);
     }
     const texts = await downloadTexts(operator, remote, skipsLost);
-    for (const [at, file] of remote.entries()) {
-      if (at > 0 && at % FILES_PER_SLICE === 0) await new Promise((resolve) => setTimeout(resolve));
+    for (const file of remote) {
       const text = texts.get(toHex(file.sha256));
       if (text === undefined) continue;
       this.#documents.put(file.layer, file.path, text);
       this.#held.set(nameOf(file), file);
+      if (pause !== undefined) await pause();
     }
     const lost = remote.map(nameOf).filter((name) => !this.#held.has(name));
     return { ...this.#documents.effective(), lost };

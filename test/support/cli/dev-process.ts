@@ -1,6 +1,7 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
+import { withoutWait } from "@ringwall/cli/testing";
 import { eventually } from "@ringwall/testkit";
 import { leakedSecrets } from "../plane/leaked-secrets.ts";
 import { ROOT } from "../plane/paths.ts";
@@ -103,9 +104,9 @@ export class DevProcess {
     await this.shows("all SYNCED", (all) => all.every(({ state }) => state === "SYNCED"));
   }
 
-  /** Runs the CLI against this control plane. */
-  run(...args: readonly string[]): Promise<CommandOutcome> {
-    return runCommand([...this.reach, ...args]);
+  /** Runs the CLI against this control plane. A change waits only with `--wait`. */
+  async run(...args: readonly string[]): Promise<CommandOutcome> {
+    return runCommand([...this.reach, ...(await withoutWait(args))]);
   }
 
   /** Runs the CLI with `--json` and returns the parsed output. Throws unless it exits with 0. */

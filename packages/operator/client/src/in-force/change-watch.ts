@@ -1,7 +1,7 @@
 import type { ConvergenceResponse } from "@ringwall/wire";
 import type { Operator } from "../operator.ts";
 import { type RolloutQuery, readRollout } from "./rollout-pages.ts";
-import type { Lack, Sorted } from "./triage.ts";
+import type { Lack, Poll, Sorted } from "./triage.ts";
 
 /** How far a stored change has come. It is in force once it is rendered, not held and nobody is pending. */
 export interface ChangeProgress
@@ -13,8 +13,7 @@ export interface ChangeProgress
 
 /** Follows a stored change to the hosts. */
 export interface ChangeWatch {
-  /** With `isPatient`, a connected workload that is behind is pending whether or not it matters. */
-  poll(isPatient: boolean): Promise<ChangeProgress>;
+  poll(poll: Poll): Promise<ChangeProgress>;
 }
 
 /** True once every workload that matters has the change. */

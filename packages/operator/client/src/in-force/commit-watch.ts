@@ -6,7 +6,7 @@ import type { Operator } from "../operator.ts";
 import { type ChangeProgress, type ChangeWatch, isInForce, RolloutReader } from "./change-watch.ts";
 import { DocumentsWatch } from "./documents-watch.ts";
 import { contentKey, type NamedDocuments } from "./find-lacking.ts";
-import { type Lack, Triage } from "./triage.ts";
+import { type Lack, type Poll, Triage } from "./triage.ts";
 
 /** How long connected workloads get to catch up, before the watch works out whether they lack documents. */
 const PATIENCE_MS = 1000;
@@ -33,7 +33,7 @@ export class CommitWatch implements ChangeWatch {
   readonly #triage: Triage;
   readonly #documents: DocumentsWatch | undefined;
   #patientUntilMs: number | undefined;
-  #checkedMs = performance.now();
+  #checkedMs = 0;
 
   constructor(operator: Operator, target: CommitTarget) {
     const { inputs, isOwnCommit, documents } = target;
@@ -44,26 +44,26 @@ export class CommitWatch implements ChangeWatch {
     this.#documents = documents && new DocumentsWatch(operator, documents, !isOwnCommit);
   }
 
-  async poll(isPatient: boolean): Promise<ChangeProgress> {
-    const progress = await this.#read(isPatient);
+  async poll(poll: Poll): Promise<ChangeProgress> {
+    const progress = await this.#read(poll);
     // This comes last, because a host acknowledges the rollback with a later version too.
-    if (isInForce(progress) || performance.now() - this.#checkedMs > ROLLBACK_CHECK_MS) {
+    if (isInForce(progress) || poll.nowMs - this.#checkedMs > ROLLBACK_CHECK_MS) {
       await this.#refuseRolledBack();
-      this.#checkedMs = performance.now();
+      this.#checkedMs = poll.nowMs;
     }
     return progress;
   }
 
-  async #read(isPatient: boolean): Promise<ChangeProgress> {
+  async #read(poll: Poll): Promise<ChangeProgress> {
     const { missing, ...rollout } = await this.#rollout.read();
     if (!rollout.rendered) return { ...rollout, pending: [], unenforced: [] };
     const sort = (lacks: readonly Lack[]) =>
-      this.#triage.sort(lacks, rollout.registryRevision, isPatient);
+      this.#triage.sort(lacks, rollout.registryRevision, poll);
     // Someone else's commit may never converge, and need not.
     const own = { ...rollout, ...(await sort(this.#target.isOwnCommit ? missing : [])) };
     if (!isInForce(own) || this.#documents === undefined) return own;
-    this.#patientUntilMs ??= performance.now() + PATIENCE_MS;
-    const mayCatchUp = isPatient && performance.now() < this.#patientUntilMs;
+    this.#patientUntilMs ??= poll.nowMs + PATIENCE_MS;
+    const mayCatchUp = poll.isPatient && poll.nowMs < this.#patientUntilMs;
     const { pending, unenforced } = await this.#documents.lacking(mayCatchUp, sort);
     const earlier = { ...own, pending, isEarlier: true } as const;
     return this.#target.isOwnCommit ? earlier : { ...earlier, unenforced };

@@ -1,6 +1,6 @@
 import type { Operator } from "../operator.ts";
 import { type ChangeProgress, type ChangeWatch, RolloutReader } from "./change-watch.ts";
-import { Triage } from "./triage.ts";
+import { type Poll, Triage } from "./triage.ts";
 
 /** Follows an accepted state, which concerns every workload except those that were revoked or have expired. */
 export class GenerationWatch implements ChangeWatch {
@@ -12,9 +12,9 @@ export class GenerationWatch implements ChangeWatch {
     this.#triage = new Triage(operator, true);
   }
 
-  async poll(isPatient: boolean): Promise<ChangeProgress> {
+  async poll(poll: Poll): Promise<ChangeProgress> {
     const { missing, ...rollout } = await this.#rollout.read();
     const lacks = rollout.rendered ? missing : [];
-    return { ...rollout, ...(await this.#triage.sort(lacks, rollout.registryRevision, isPatient)) };
+    return { ...rollout, ...(await this.#triage.sort(lacks, rollout.registryRevision, poll)) };
   }
 }

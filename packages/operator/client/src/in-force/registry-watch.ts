@@ -16,6 +16,7 @@ import {
   type Facts,
   hasHadAgent,
   type Lack,
+  type Poll,
   readFacts,
   readRecords,
   Triage,
@@ -73,30 +74,30 @@ export class RegistryWatch implements ChangeWatch {
     this.#triage = new Triage(operator, ignoresExpired);
   }
 
-  async poll(isPatient: boolean): Promise<ChangeProgress> {
+  async poll(poll: Poll): Promise<ChangeProgress> {
     this.#subjects ??= await this.#readSubjects();
     const subjects = this.#subjects;
     this.#hasCommit ||= await hasCommit(this.#operator);
-    if (!this.#hasCommit) return this.#withoutCommit(subjects);
+    if (!this.#hasCommit) return this.#withoutCommit(subjects, poll);
     const { missing, ...rollout } = await this.#rollout.read();
     if (!rollout.rendered) return { ...rollout, pending: [], unenforced: [] };
     const lagging = missing.filter(
       ({ workload }) => !subjects.gone.has(workload) && (this.#suspects?.has(workload) ?? true),
     );
     this.#suspects = new Set(lagging.map(({ workload }) => workload));
-    const sorted = await this.#triage.sort(lagging, rollout.registryRevision, isPatient);
-    const isCatchingUp = isPatient && sorted.pending.some(({ reason }) => reason === "behind");
+    const sorted = await this.#triage.sort(lagging, rollout.registryRevision, poll);
+    const isCatchingUp = poll.isPatient && sorted.pending.some(({ reason }) => reason === "behind");
     const pending = isCatchingUp ? sorted.pending : await this.#lacking(sorted.pending, subjects);
     const checked = pending.length > 0 ? [] : sorted.unenforced.slice(0, MAX_UNENFORCED_CHECKED);
     return { ...rollout, acked: 0, pending, unenforced: await this.#lacking(checked, subjects) };
   }
 
   /** Nothing is rendered. After a loss of the store, hosts may still have rules for a former peer. */
-  async #withoutCommit({ gone }: Subjects): Promise<ChangeProgress> {
+  async #withoutCommit({ gone }: Subjects, poll: Poll): Promise<ChangeProgress> {
     const { missing = [], heldReason = "" } =
       gone.size === 0 ? {} : await readRollout(this.#operator, {});
     const others = missing.filter(({ workload }) => !gone.has(workload));
-    return { ...NOTHING_RENDERED, heldReason, ...(await this.#triage.sort(others, 0n, false)) };
+    return { ...NOTHING_RENDERED, heldReason, ...(await this.#triage.sort(others, 0n, poll)) };
   }
 
   async #readSubjects(): Promise<Subjects> {
@@ -166,9 +167,9 @@ export class ExpiryWatch implements ChangeWatch {
     this.#ids = ids;
   }
 
-  async poll(isPatient: boolean): Promise<ChangeProgress> {
+  async poll(poll: Poll): Promise<ChangeProgress> {
     this.#written ??= await this.#findWrite();
-    if (this.#written !== undefined) return this.#written.poll(isPatient);
+    if (this.#written !== undefined) return this.#written.poll(poll);
     return { ...NOTHING_RENDERED, rendered: false, heldReason: "", pending: [], unenforced: [] };
   }
 

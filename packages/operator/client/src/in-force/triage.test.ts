@@ -55,6 +55,9 @@ it.each([
   ["laptop", { unenforced: [{ workload: "laptop" }] }],
 ])("sorts the offline workload %s", async (workload, expected) => {
   const triage = new Triage({ call } as unknown as Operator);
-  const sorted = await triage.sort([{ workload, reason: "offline", detail: "" }], 0n, true);
+  const sorted = await triage.sort([{ workload, reason: "offline", detail: "" }], 0n, {
+    isPatient: true,
+    nowMs: 0,
+  });
   expect(sorted).toMatchObject({ pending: [], unenforced: [], ...expected });
 });

@@ -51,6 +51,14 @@ export interface Facts {
   readonly status: WorkloadStatus | undefined;
 }
 
+/** One poll of a wait. */
+export interface Poll {
+  /** If true, a connected workload that is behind is pending whether or not it matters. */
+  readonly isPatient: boolean;
+  /** Time since the wait began. */
+  readonly nowMs: number;
+}
+
 type Verdict = Obstacle | "pending" | "unenforced" | "absent";
 
 /** True if an agent has ever run for a workload, so that it may have rules. */
@@ -79,18 +87,22 @@ export class Triage {
    * Sorts workloads by the registry at `revision` or later. With `isPatient`, one that is about to catch
    * up is pending in any mode, so a healthy fleet costs no reads.
    */
-  async sort(lacks: readonly Lack[], revision: bigint, isPatient: boolean): Promise<Sorted> {
+  async sort(
+    lacks: readonly Lack[],
+    revision: bigint,
+    { isPatient, nowMs }: Poll,
+  ): Promise<Sorted> {
     const isAwaited = ({ reason }: Lack) => isPatient && reason === "behind";
     const keyOf = ({ workload, reason }: Lack) => `${workload} ${reason}`;
     const isKnown = (lack: Lack) => {
       const { verdict, atMs = Number.NEGATIVE_INFINITY } = this.#verdicts.get(keyOf(lack)) ?? {};
-      return verdict === "unenforced" || performance.now() - atMs < VERDICT_MS;
+      return verdict === "unenforced" || nowMs - atMs < VERDICT_MS;
     };
     const unknown = lacks.filter((lack) => !isAwaited(lack) && !isKnown(lack));
     const verdicts = await this.#decide(unknown, revision);
     for (const [index, lack] of unknown.entries()) {
       const verdict = verdicts[index] ?? "pending";
-      this.#verdicts.set(keyOf(lack), { verdict, atMs: performance.now() });
+      this.#verdicts.set(keyOf(lack), { verdict, atMs: nowMs });
     }
     const pending: Lack[] = [];
     const unenforced: Lack[] = [];

@@ -73,7 +73,7 @@ export async function waitConverged(
     for (;;) {
       const isLast = elapsedMs() >= timeoutMs;
       try {
-        progress = await watch.poll(elapsedMs() < patienceMs);
+        progress = await watch.poll({ isPatient: elapsedMs() < patienceMs, nowMs: elapsedMs() });
         problem = "";
         if (isInForce(progress)) break;
       } catch (error) {

@@ -111,7 +111,7 @@ it("agent revoke names the hosts that still allow the workload, and waits for th
 it("--wait fails without waiting for a revoked host, until it is deregistered", {
   tags: "core",
 }, async () => {
-  await plane.must(["mode", "role=web", "simulation", "--expect=2"]);
+  await plane.must(["mode", "web-1", "simulation"]);
   const weakened = await ringwall("mode web-2 simulation --wait=60");
   expect(weakened.code, weakened.output).toBe(0);
   expect(await ringwall("agent revoke web-1 --wait=60")).toMatchObject({ code: 0 });

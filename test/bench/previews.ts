@@ -89,14 +89,14 @@ function workload(at: number): Reported {
   return { id: `host-${at}`, labels, addresses: [`10.1.${at >> 8}.${at & 255}`] };
 }
 
-/** Every tenth ruleset also has a deny rule. */
+/** Every tenth ruleset is in the baseline tier, and has a deny rule. */
 function ruleset(app: number, port: number): string {
   const peer = (step: number) => `app=app-${(app + step) % RULESETS}`;
   const deny = app % 10 === 0 ? `  - { action: deny, peers: [${peer(3)}], ports: [9100] }\n` : "";
   return `kind: Ruleset
 name: app-${app}
 scope: app=app-${app} env=prod
-rules:
+${deny && "tier: baseline\n"}rules:
 ${deny}  - name: callers
     peers: [${peer(1)}, ${peer(2)}]
     ports: [${port}, 8443]

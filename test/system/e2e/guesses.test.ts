@@ -71,8 +71,8 @@ describe("a guessed command", { timeout: 120_000 }, () => {
     ["apply FILE --dry-run", /^\+ ruleset bastion-to-db$.*^opens 1$/ms],
     ["apply FILE --layer overlay --dry-run", "+ ruleset bastion-to-db (overlay)"],
     ["mode cart-1 enforce --dry-run", "would have set enforced"],
-    ["delete rulesets reporting --dry-run", "- ruleset reporting"],
-    ["delete Ruleset reporting --dry-run", "- ruleset reporting"],
+    ["delete rulesets reporting --dry-run --override unused", "- ruleset reporting"],
+    ["delete Ruleset reporting --dry-run --override unused", "- ruleset reporting"],
     [
       "explain api-1 db-1",
       /ALLOWED {2}5432\/tcp {2}\(database\/from-services\).*everything else is denied/s,

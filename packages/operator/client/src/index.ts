@@ -1,61 +1,33 @@
 export { clockText, count, isoTime, sanitizeControlCharacters, timeText } from "@ringwall/basics";
 export { PARTITIONS } from "@ringwall/streams";
 export { parseDuration } from "@ringwall/text-formats/duration";
-export { type Admission, admitWorkload, deregisterWorkload } from "./admit-workload.ts";
-export {
-  type AlwaysAcceptPort,
-  alwaysAcceptPorts,
-  OWN_HOST_TEXT,
-} from "./always-accept.ts";
 export * from "./analysis-terms.ts";
-export { authorText } from "./author-text.ts";
+export { ByteOperator } from "./byte-operator.ts";
 export {
   type AlreadyRead,
   type BeforeAfter,
   Comparison,
   type Configurations,
   mergeBeforeAfter,
-} from "./before-after.ts";
-export { hasFileBackend, hostNote, isUnblocked, reachNote, sendNote } from "./beside-rules.ts";
-export { getBlob, mapParallel, restoreLostBlobs, sha256 } from "./blobs.ts";
-export { ByteOperator } from "./byte-operator.ts";
-export { cellPorts } from "./cell-ports.ts";
-export type { Change, FrozenAgents, ModeEffect, Put, Removal } from "./change.ts";
-export { changeLimitError } from "./change-limits.ts";
-export { changeLines, lacksRuleName } from "./change-lines.ts";
-export { type ClusterEdit, type ClusterEditSides, readClusterEdit } from "./cluster-edit.ts";
-export { findDeniedNatsCallers } from "./cluster-paths/nats-access.ts";
-export { natsPathWarning } from "./cluster-paths/nats-path.ts";
-export { findClosedToNewNodes } from "./cluster-paths/new-nodes.ts";
-export {
-  followedRouteMerger,
-  readClusterIndex,
-  readClusterPolicies,
-  readClusterSummary,
-  withLivePolicies,
-} from "./cluster-policies.ts";
-export { readClusterStatus } from "./cluster-status.ts";
+} from "./change/before-after.ts";
+export type { Change, FrozenAgents, ModeEffect, Put, Removal } from "./change/change.ts";
+export { changeLimitError } from "./change/change-limits.ts";
+export { changeLines, lacksRuleName } from "./change/change-lines.ts";
+export { type ClusterEdit, type ClusterEditSides, readClusterEdit } from "./change/cluster-edit.ts";
 export {
   type CommitOutcome,
   conflictError,
   effectivePuts,
   submit,
   wireFindings,
-} from "./commit.ts";
-export {
-  type ConfigTree,
-  type GuardSetting,
-  listLastApplies,
-  listWrittenOwners,
-  readConfigTree,
-} from "./config-tree.ts";
+} from "./change/commit.ts";
 export {
   type ConnectionEffect,
   closedByBoth,
   closesAnything,
   computeConnectionEffect,
   pastEffect,
-} from "./connection-effect.ts";
+} from "./change/connection-effect.ts";
 export {
   commitWarnings,
   countTests,
@@ -64,31 +36,37 @@ export {
   runTests,
   type TestedTree,
   testChange,
-} from "./connection-tests.ts";
-export { type ContainerFlow, splitContainerFlows } from "./container-flows.ts";
-export { convergenceOf, hasReachedOnlineHosts } from "./convergence.ts";
-export { findDanglingReferences, unmatchedSelectors } from "./dangling-references.ts";
+} from "./change/connection-tests.ts";
+export { convergenceOf, hasReachedOnlineHosts } from "./change/convergence.ts";
+export { findDanglingReferences, unmatchedSelectors } from "./change/dangling-references.ts";
+export { DEFAULT_NETWORK_FIX } from "./change/enforced-projects.ts";
+export { findEssentialServices } from "./change/essential-services.ts";
 export {
-  agoText,
-  deniedFlowText,
-  flowPartyText,
-  timesText,
-  windowText,
-} from "./denied-flow-text.ts";
-export { ENDPOINT_STATE_TEXTS } from "./endpoint-states.ts";
+  findFrozenAgents,
+  frozenLines,
+  previewFrozenAgents,
+} from "./change/frozen-agents.ts";
+export { runLiveTests } from "./change/live-tests.ts";
 export {
-  type EndpointView,
-  endpointPortsText,
-  endpointViews,
-  listClusterServices,
-  unknownEndpoints,
-} from "./endpoint-views.ts";
-export { DEFAULT_NETWORK_FIX } from "./enforced-projects.ts";
-export { enumName } from "./enum-name.ts";
-export { findEssentialServices } from "./essential-services.ts";
+  modeEffect,
+  modeLines,
+  NO_EFFECT,
+  touchesInventory,
+} from "./change/mode-effect.ts";
+export { pendingCommitJson, pendingCommitText } from "./change/pending-commit.ts";
+export {
+  fleetTestFindings,
+  labelChangeSides,
+  type RegistryEdit,
+  workloadsAfter,
+} from "./change/registry-edit.ts";
+export { findDeniedNatsCallers } from "./cluster-paths/nats-access.ts";
+export { natsPathWarning } from "./cluster-paths/nats-path.ts";
+export { findClosedToNewNodes } from "./cluster-paths/new-nodes.ts";
 export * from "./explain/index.ts";
 export { type MatchedRule, type VerdictEnd, verdictEnds } from "./explain/verdict-ends.ts";
 export * from "./filter/index.ts";
+export { type Admission, admitWorkload, deregisterWorkload } from "./fleet/admit-workload.ts";
 export {
   type FleetSnapshot,
   findWorkload,
@@ -98,7 +76,54 @@ export {
   readFleetModel,
   reportInputs,
   verdictInputs,
-} from "./fleet.ts";
+} from "./fleet/fleet.ts";
+export {
+  isRevoked,
+  keptEnforcedLines,
+  originText,
+  sourceName,
+  unregisteredAgentViews,
+  type WorkloadView,
+  workloadDetail,
+  workloadViews,
+} from "./fleet/inventory-view.ts";
+export { mayLogIn } from "./fleet/login.ts";
+export {
+  fileBackendText,
+  findNotEnforcing,
+  listNotEnforcing,
+  type NotEnforcing,
+} from "./fleet/not-enforcing.ts";
+export { type PolicyReading, readPolicy } from "./fleet/policy.ts";
+export { latestRevision, listWorkloads, type Registry } from "./fleet/registry.ts";
+export { renderAll } from "./fleet/render-all.ts";
+export {
+  countStates,
+  listStatus,
+  listStatusPages,
+  modeName,
+  NOT_SYNCED,
+  stateName,
+  tryListStatus,
+} from "./fleet/status.ts";
+export { isStopped, shownState } from "./fleet/stopped.ts";
+export { unmatchedText } from "./fleet/unmatched.ts";
+export { type ContainerFlow, splitContainerFlows } from "./flows/container-flows.ts";
+export {
+  agoText,
+  deniedFlowText,
+  flowPartyText,
+  timesText,
+  windowText,
+} from "./flows/denied-flow-text.ts";
+export {
+  countOtherDenials,
+  type FlowRequest,
+  type OtherDenials,
+  readFilteredFlows,
+  readFilterFleet,
+} from "./flows/filtered-flows.ts";
+export { FlowDownload, type FlowSelection, type LoadedFlows } from "./flows/flow-download.ts";
 export {
   checkFlowImpact,
   checkListedFlowImpact,
@@ -109,7 +134,8 @@ export {
   type ObservedTraffic,
   observedTraffic,
   WEEK_MS,
-} from "./flow-impact.ts";
+} from "./flows/flow-impact.ts";
+export { type FlowMatchers, flowMatchers } from "./flows/flow-matchers.ts";
 export {
   denyRuleOf,
   type FlowRow,
@@ -117,24 +143,8 @@ export {
   rowKey,
   secondsToIso,
   toFlowRows,
-} from "./flow-rows.ts";
-export { type FlowSummaryQuery, readFlowSummary } from "./flow-summary.ts";
-export {
-  countOtherDenials,
-  type FlowRequest,
-  type OtherDenials,
-  readFilteredFlows,
-  readFilterFleet,
-} from "./flows/filtered-flows.ts";
-export { FlowDownload, type FlowSelection, type LoadedFlows } from "./flows/flow-download.ts";
-export { type FlowMatchers, flowMatchers } from "./flows/flow-matchers.ts";
-export { suggestPolicies } from "./flows/suggest-policies.ts";
-export {
-  type SuggestionQuery,
-  suggestForFlows,
-  suggestRulesets,
-  type WithLeftOut,
-} from "./flows/suggest-rulesets.ts";
+} from "./flows/flow-rows.ts";
+export { type FlowSummaryQuery, readFlowSummary } from "./flows/flow-summary.ts";
 export {
   type FlowListPage,
   type FlowQuery,
@@ -142,37 +152,48 @@ export {
   listFlows,
   namespacesSelector,
   type RecordedFlows,
-} from "./flows.ts";
+} from "./flows/flows.ts";
+export { suggestPolicies } from "./flows/suggest-policies.ts";
 export {
-  findFrozenAgents,
-  frozenLines,
-  previewFrozenAgents,
-} from "./frozen-agents.ts";
-export { shortHex } from "./hex.ts";
-export { findHiddenChanges, findUncoveredFiles } from "./hidden-changes.ts";
+  type SuggestionQuery,
+  suggestForFlows,
+  suggestRulesets,
+  type WithLeftOut,
+} from "./flows/suggest-rulesets.ts";
+export { readClusterStatus } from "./health/cluster-status.ts";
+export { renderFacts, serviceFacts, workloadFacts } from "./health/problem-facts.ts";
+export { latestServerReport } from "./health/servers.ts";
+export { listServices } from "./health/services.ts";
+export {
+  type FleetSummary,
+  findKept,
+  type HeadSummary,
+  hasAlertSinks,
+  latestRenderSummary,
+  readFleetSummary,
+  readHeadSummary,
+} from "./health/summaries.ts";
 export * from "./history/index.ts";
-export { formatIdList } from "./id-list.ts";
 export { type ChangeProgress, type ChangeWatch, isInForce } from "./in-force/change-watch.ts";
 export { CommitWatch } from "./in-force/commit-watch.ts";
 export type { NamedDocuments } from "./in-force/find-lacking.ts";
 export { GenerationWatch } from "./in-force/generation-watch.ts";
 export { ExpiryWatch, RegistryWatch, type RegistryWrite } from "./in-force/registry-watch.ts";
 export type { Lack } from "./in-force/triage.ts";
-export { type OwnUnit, ownUnit, unitPut } from "./inventory-unit.ts";
 export {
-  isRevoked,
-  keptEnforcedLines,
-  originText,
-  sourceName,
-  unregisteredAgentViews,
-  type WorkloadView,
-  workloadDetail,
-  workloadViews,
-} from "./inventory-view.ts";
-export { type LayerName, type LiveFile, layerName, wireLayer } from "./live-file.ts";
-export { runLiveTests } from "./live-tests.ts";
-export { mayLogIn } from "./login.ts";
-export { agentFacts, allowingRules, reachabilityOf } from "./matrix-facts.ts";
+  type AlwaysAcceptPort,
+  alwaysAcceptPorts,
+  OWN_HOST_TEXT,
+} from "./matrix/always-accept.ts";
+export {
+  hasFileBackend,
+  hostNote,
+  isUnblocked,
+  reachNote,
+  sendNote,
+} from "./matrix/beside-rules.ts";
+export { cellPorts } from "./matrix/cell-ports.ts";
+export { agentFacts, allowingRules, reachabilityOf } from "./matrix/matrix-facts.ts";
 export {
   BY_SERVICE,
   dividedBy,
@@ -183,30 +204,15 @@ export {
   labelsOfGroup,
   serviceOfGroup,
   splitDivider,
-} from "./matrix-grouping.ts";
+} from "./matrix/matrix-grouping.ts";
 export {
   BY_ID,
   type MatrixQuery,
   type MatrixSide,
   type MatrixView,
   matrixView,
-} from "./matrix-view.ts";
-export {
-  modeEffect,
-  modeLines,
-  NO_EFFECT,
-  touchesInventory,
-} from "./mode-effect.ts";
-export {
-  fileBackendText,
-  findNotEnforcing,
-  listNotEnforcing,
-  type NotEnforcing,
-} from "./not-enforcing.ts";
+} from "./matrix/matrix-view.ts";
 export { apiFailure, type CallOptions, type Operator, unwrapResponse } from "./operator.ts";
-export { pendingCommitJson, pendingCommitText } from "./pending-commit.ts";
-export { type PolicyReading, readPolicy } from "./policy.ts";
-export { renderFacts, serviceFacts, workloadFacts } from "./problem-facts.ts";
 export {
   findSharedAddresses,
   readFreedAddress,
@@ -221,18 +227,15 @@ export { findImpact, type QuarantineImpact, residentsOf } from "./quarantine/imp
 export { hasRenderer } from "./quarantine/renderers.ts";
 export { planQuarantines, selectQuarantines, selectWorkloads } from "./quarantine/targets.ts";
 export { findUnenforced } from "./quarantine/unenforced.ts";
-export { readPrefixes } from "./read-prefixes.ts";
-export { readSelector } from "./read-selector.ts";
-export { latestRevision, listWorkloads, type Registry } from "./registry.ts";
+export { ENDPOINT_STATE_TEXTS } from "./routes/endpoint-states.ts";
 export {
-  fleetTestFindings,
-  labelChangeSides,
-  type RegistryEdit,
-  workloadsAfter,
-} from "./registry-edit.ts";
-export { renderAll } from "./render-all.ts";
-export { revisionText } from "./revision-text.ts";
-export { calledAddresses, findUnlimitedEndpoints } from "./route-reach.ts";
+  type EndpointView,
+  endpointPortsText,
+  endpointViews,
+  listClusterServices,
+  unknownEndpoints,
+} from "./routes/endpoint-views.ts";
+export { calledAddresses, findUnlimitedEndpoints } from "./routes/route-reach.ts";
 export {
   alikePorts,
   failoverNotes,
@@ -240,28 +243,32 @@ export {
   rankText,
   routeModelOf,
   routeView,
-} from "./route-view.ts";
-export { latestServerReport } from "./servers.ts";
-export { listServices } from "./services.ts";
+} from "./routes/route-view.ts";
+export { authorText } from "./text/author-text.ts";
+export { enumName } from "./text/enum-name.ts";
+export { shortHex } from "./text/hex.ts";
+export { formatIdList } from "./text/id-list.ts";
+export { readPrefixes } from "./text/read-prefixes.ts";
+export { readSelector } from "./text/read-selector.ts";
+export { revisionText } from "./text/revision-text.ts";
+export { getBlob, mapParallel, restoreLostBlobs, sha256 } from "./tree/blobs.ts";
 export {
-  countStates,
-  listStatus,
-  listStatusPages,
-  modeName,
-  NOT_SYNCED,
-  stateName,
-  tryListStatus,
-} from "./status.ts";
-export { isStopped, shownState } from "./stopped.ts";
+  followedRouteMerger,
+  readClusterIndex,
+  readClusterPolicies,
+  readClusterSummary,
+  withLivePolicies,
+} from "./tree/cluster-policies.ts";
 export {
-  type FleetSummary,
-  findKept,
-  type HeadSummary,
-  hasAlertSinks,
-  latestRenderSummary,
-  readFleetSummary,
-  readHeadSummary,
-} from "./summaries.ts";
+  type ConfigTree,
+  type GuardSetting,
+  listLastApplies,
+  listWrittenOwners,
+  readConfigTree,
+} from "./tree/config-tree.ts";
+export { findHiddenChanges, findUncoveredFiles } from "./tree/hidden-changes.ts";
+export { type OwnUnit, ownUnit, unitPut } from "./tree/inventory-unit.ts";
+export { type LayerName, type LiveFile, layerName, wireLayer } from "./tree/live-file.ts";
 export {
   effectiveFile,
   inventoryPath,
@@ -270,6 +277,5 @@ export {
   readConfiguration,
   readLiveTree,
   readTexts,
-} from "./tree.ts";
-export { TreeReader } from "./tree-reader.ts";
-export { unmatchedText } from "./unmatched.ts";
+} from "./tree/tree.ts";
+export { TreeReader } from "./tree/tree-reader.ts";

@@ -1,8 +1,8 @@
 import { explainConnection, FleetModel } from "@ringwall/analysis";
 import { containsTraffic, parseTestTarget, type WorkloadSpec } from "@ringwall/policy";
 import { NodeRole, type WorkloadStatus } from "@ringwall/wire";
-import type { FleetSnapshot } from "../fleet.ts";
-import { formatIdList } from "../id-list.ts";
+import type { FleetSnapshot } from "../fleet/fleet.ts";
+import { formatIdList } from "../text/id-list.ts";
 
 const NATS_PORT = 4222;
 const NATS = [`${NATS_PORT}/tcp`];

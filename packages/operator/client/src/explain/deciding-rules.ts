@@ -9,7 +9,7 @@ import { OperatorError } from "@ringwall/basics";
 import { formatSelector } from "@ringwall/labels";
 import type { Configuration } from "@ringwall/policy";
 import { manifestText } from "@ringwall/text-formats";
-import type { FleetSnapshot } from "../fleet.ts";
+import type { FleetSnapshot } from "../fleet/fleet.ts";
 import type { Operator } from "../operator.ts";
 import { type LastCommit, readLastCommit } from "./last-commit.ts";
 import { ruleText } from "./ruleset-source.ts";

@@ -4,7 +4,7 @@ import { draftPolicies, draftRules, type FleetModel, type RuleDraft } from "@rin
 import { count } from "@ringwall/basics";
 import { type Configuration, rulesetText } from "@ringwall/policy";
 import { manifestText } from "@ringwall/text-formats";
-import { formatIdList } from "../id-list.ts";
+import { formatIdList } from "../text/id-list.ts";
 import type { Explanation } from "./explain-question.ts";
 
 /** How to allow the connections of a question that the rules deny. */

@@ -2,7 +2,7 @@ import { type AskedConnection, connectionVerdict, ExplainError } from "@ringwall
 import { OperatorError } from "@ringwall/basics";
 import { type Configuration, formatTargets, type PortRange } from "@ringwall/policy";
 import { Protocol, protocolHasPorts } from "@ringwall/wire";
-import type { FleetSnapshot } from "../fleet.ts";
+import type { FleetSnapshot } from "../fleet/fleet.ts";
 import { isServiceName, parseAskedTarget, splitDestination } from "./connection-query.ts";
 import { type OpenPorts, openPorts } from "./open-ports.ts";
 import { rangesOfEntries } from "./port-classes.ts";

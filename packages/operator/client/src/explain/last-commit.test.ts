@@ -3,7 +3,7 @@ import { documentPath } from "@ringwall/policy";
 import { CommitSummarySchema, GetTreeResponseSchema } from "@ringwall/wire";
 import { expect, it, vi } from "vitest";
 import type { Operator } from "../operator.ts";
-import type { LiveTree } from "../tree.ts";
+import type { LiveTree } from "../tree/tree.ts";
 import { readLastCommit } from "./last-commit.ts";
 
 const path = documentPath("Ruleset", "db");

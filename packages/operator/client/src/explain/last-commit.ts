@@ -1,9 +1,9 @@
 import { OperatorError } from "@ringwall/basics";
 import { documentPath } from "@ringwall/policy";
-import { authorText } from "../author-text.ts";
 import { idOf } from "../history/commits.ts";
 import { type Operator, unwrapResponse } from "../operator.ts";
-import { effectiveFile, type LiveTree } from "../tree.ts";
+import { authorText } from "../text/author-text.ts";
+import { effectiveFile, type LiveTree } from "../tree/tree.ts";
 
 export type LastCommit =
   | {

@@ -3,7 +3,7 @@
 import { ruleTitle } from "@ringwall/analysis";
 import { groupBy } from "@ringwall/basics";
 import { formatTargets } from "@ringwall/policy";
-import { formatIdList } from "../id-list.ts";
+import { formatIdList } from "../text/id-list.ts";
 import type { PortClass } from "./port-classes.ts";
 import type { GroupVerdict, VerdictGroup } from "./verdict-groups.ts";
 

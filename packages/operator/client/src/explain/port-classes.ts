@@ -12,7 +12,7 @@ import {
   portsOfEntries,
 } from "@ringwall/policy";
 import { icmpTypesOfPorts, Protocol, parseProtocol, protocolHasPorts } from "@ringwall/wire";
-import type { FleetSnapshot } from "../fleet.ts";
+import type { FleetSnapshot } from "../fleet/fleet.ts";
 import type { AskedTarget } from "./connection-query.ts";
 
 /** Traffic that no rule and no agent tells apart. `traffic` stands for all of it. */

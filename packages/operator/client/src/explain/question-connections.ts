@@ -16,7 +16,7 @@ import { type PortRange, parseNamedDestination } from "@ringwall/policy";
 import { protocolName } from "@ringwall/wire";
 import { filterableFleet } from "../filter/filterable-fleet.ts";
 import { matchesFilter, needsStatus, parseFilter } from "../filter/workload-filter.ts";
-import type { FleetSnapshot } from "../fleet.ts";
+import type { FleetSnapshot } from "../fleet/fleet.ts";
 import type { AskedTarget } from "./connection-query.ts";
 import { namedRanges, type PortClass, portClasses } from "./port-classes.ts";
 import type { QuestionEnd } from "./question-ends.ts";

@@ -4,8 +4,8 @@ import { hasRuleForName, hostRoute } from "@ringwall/analysis";
 import { OperatorError } from "@ringwall/basics";
 import { DOMAIN_PREFIX, isCidr, parseNamedDestination } from "@ringwall/policy";
 import { WorkloadSource } from "@ringwall/wire";
-import { type FleetSnapshot, findWorkload } from "../fleet.ts";
-import { readPrefixes } from "../read-prefixes.ts";
+import { type FleetSnapshot, findWorkload } from "../fleet/fleet.ts";
+import { readPrefixes } from "../text/read-prefixes.ts";
 
 /** One end of a question. `text` is how answers name it. */
 export type QuestionEnd = { readonly text: string } & (

@@ -1,7 +1,7 @@
 /** All that `explain` says about a question: the verdicts, the rules behind them, and a draft. */
 import { type ConnectionVerdict, policyTitle, ruleLabel } from "@ringwall/analysis";
 import { type Configuration, isClusterRuleset, type RulesetSpec } from "@ringwall/policy";
-import { readFleet } from "../fleet.ts";
+import { readFleet } from "../fleet/fleet.ts";
 import type { Operator } from "../operator.ts";
 import { type CommittedRule, readDecidingRules } from "./deciding-rules.ts";
 import { type AllowDraft, draftFor } from "./draft.ts";

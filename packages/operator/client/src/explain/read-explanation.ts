@@ -2,10 +2,10 @@ import { type ConnectionQuery, ExplainError, FleetModel, translate } from "@ring
 import { OperatorError } from "@ringwall/basics";
 import { isAddress } from "@ringwall/policy";
 import type { WorkloadStatus } from "@ringwall/wire";
-import { readClusterIndex } from "../cluster-policies.ts";
-import type { FleetSnapshot } from "../fleet.ts";
+import type { FleetSnapshot } from "../fleet/fleet.ts";
+import { NOT_SYNCED, tryListStatus } from "../fleet/status.ts";
 import type { Operator } from "../operator.ts";
-import { NOT_SYNCED, tryListStatus } from "../status.ts";
+import { readClusterIndex } from "../tree/cluster-policies.ts";
 import {
   type Explanation,
   explainQuestion,

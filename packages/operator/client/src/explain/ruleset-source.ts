@@ -1,7 +1,7 @@
 /** The text of rulesets and of single rules. */
 import { documentPath, type RuleList, type RulesetSpec, rulesetText } from "@ringwall/policy";
 import type { Operator } from "../operator.ts";
-import { effectiveFile, type LiveTree, readTexts } from "../tree.ts";
+import { effectiveFile, type LiveTree, readTexts } from "../tree/tree.ts";
 
 /** Returns one rule as a YAML list item. */
 export function ruleText(ruleset: RulesetSpec, list: RuleList, position: number): string {

@@ -6,7 +6,7 @@ import {
   ruleLabel,
 } from "@ringwall/analysis";
 import { count, groupBy } from "@ringwall/basics";
-import { formatIdList } from "../id-list.ts";
+import { formatIdList } from "../text/id-list.ts";
 
 /** What happens to one connection. `passes`: no rule allows it, but nothing blocks it. */
 export type Outcome = "allowed" | "passes" | "masqueraded" | "uncertain" | "cut-off" | "denied";

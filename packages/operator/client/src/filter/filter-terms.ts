@@ -1,7 +1,7 @@
 import { expandPrefixes, matchesDomain, normalizeDomain } from "@ringwall/addresses";
 import { OperatorError } from "@ringwall/basics";
 import { containsCidr, isAddress, isCidr } from "@ringwall/policy";
-import { readPrefixes } from "../read-prefixes.ts";
+import { readPrefixes } from "../text/read-prefixes.ts";
 
 /** The fields that a filter can match. The remote end of a flow may be no workload, with an empty id. */
 export interface FilterableWorkload {

@@ -1,6 +1,6 @@
 import type { WorkloadRecord, WorkloadStatus } from "@ringwall/wire";
-import type { FleetSnapshot } from "../fleet.ts";
-import { type WorkloadView, workloadViews } from "../inventory-view.ts";
+import type { FleetSnapshot } from "../fleet/fleet.ts";
+import { type WorkloadView, workloadViews } from "../fleet/inventory-view.ts";
 import type { FilterableWorkload } from "./filter-terms.ts";
 
 /** Returns the id of a pod's node or of a guest's host, or else the empty string. */

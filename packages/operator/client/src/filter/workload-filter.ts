@@ -8,7 +8,7 @@ import {
   type SelectorSpec,
   selectorSizeProblem,
 } from "@ringwall/labels";
-import { shownState } from "../stopped.ts";
+import { shownState } from "../fleet/stopped.ts";
 import {
   type FilterableWorkload,
   type FilterWord,

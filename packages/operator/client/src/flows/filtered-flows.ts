@@ -14,13 +14,13 @@ import {
   withRecordedWorkloads,
 } from "../filter/flow-filter.ts";
 import { needsStatus, parseFilter } from "../filter/workload-filter.ts";
-import { readFleet } from "../fleet.ts";
-import { flowRowKey } from "../flow-rows.ts";
-import { listFlows, type RecordedFlows } from "../flows.ts";
+import { readFleet } from "../fleet/fleet.ts";
+import { listStatus } from "../fleet/status.ts";
 import type { Operator } from "../operator.ts";
-import { listStatus } from "../status.ts";
 import { flowTableOf } from "./flow-download.ts";
 import { flowMatchers } from "./flow-matchers.ts";
+import { flowRowKey } from "./flow-rows.ts";
+import { listFlows, type RecordedFlows } from "./flows.ts";
 
 /** A question for recorded flows. */
 export interface FlowRequest extends FlowEnds {

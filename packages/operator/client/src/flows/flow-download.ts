@@ -1,8 +1,8 @@
 import { FlowTable, type Span } from "@ringwall/analysis";
 import type { MissingEvidence } from "@ringwall/wire";
 import { addRecordedLabels, type RecordedLabels } from "../filter/flow-filter.ts";
-import { type FlowQuery, listFlowPage, type RecordedFlows } from "../flows.ts";
 import type { Operator } from "../operator.ts";
+import { type FlowQuery, listFlowPage, type RecordedFlows } from "./flows.ts";
 
 /** Returns the table of one direction's records. */
 export function flowTableOf(outbound: boolean, records: RecordedFlows["records"] = []): FlowTable {

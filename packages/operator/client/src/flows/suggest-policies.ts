@@ -13,11 +13,11 @@ import {
   NAMESPACE_LABEL,
   type WorkloadSpec,
 } from "@ringwall/policy";
-import { splitContainerFlows } from "../container-flows.ts";
-import { type FleetSnapshot, readFleet } from "../fleet.ts";
-import { listFlows, namespacesSelector, type RecordedFlows } from "../flows.ts";
+import { type FleetSnapshot, readFleet } from "../fleet/fleet.ts";
 import type { Operator } from "../operator.ts";
+import { splitContainerFlows } from "./container-flows.ts";
 import { flowTableOf } from "./flow-download.ts";
+import { listFlows, namespacesSelector, type RecordedFlows } from "./flows.ts";
 import {
   type FleetRequest,
   fleetRequest,

@@ -9,12 +9,12 @@ import {
 } from "@ringwall/analysis";
 import { OperatorError } from "@ringwall/basics";
 import { ContainerPools } from "@ringwall/policy";
-import { type ContainerFlow, splitContainerFlows } from "../container-flows.ts";
-import { type FleetSnapshot, readFleet } from "../fleet.ts";
-import { listFlows } from "../flows.ts";
+import { type FleetSnapshot, readFleet } from "../fleet/fleet.ts";
 import type { Operator } from "../operator.ts";
-import { readSelector } from "../read-selector.ts";
+import { readSelector } from "../text/read-selector.ts";
+import { type ContainerFlow, splitContainerFlows } from "./container-flows.ts";
 import { flowTableOf, type LoadedFlows } from "./flow-download.ts";
+import { listFlows } from "./flows.ts";
 
 /** What to write rules for. */
 export interface SuggestionQuery {

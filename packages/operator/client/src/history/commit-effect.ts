@@ -7,14 +7,14 @@ import {
   workloadSpec,
 } from "@ringwall/policy";
 import type { Inputs, WorkloadRecord } from "@ringwall/wire";
-import { mergeBeforeAfter } from "../before-after.ts";
-import { readConfigTree } from "../config-tree.ts";
-import { type ConnectionEffect, computeConnectionEffect } from "../connection-effect.ts";
-import { readFleetModel } from "../fleet.ts";
-import type { LiveFile } from "../live-file.ts";
+import { mergeBeforeAfter } from "../change/before-after.ts";
+import { type ConnectionEffect, computeConnectionEffect } from "../change/connection-effect.ts";
+import { readFleetModel } from "../fleet/fleet.ts";
+import { listWorkloads } from "../fleet/registry.ts";
 import { type Operator, unwrapResponse } from "../operator.ts";
-import { listWorkloads } from "../registry.ts";
-import { readParsedFiles } from "../tree-reader.ts";
+import { readConfigTree } from "../tree/config-tree.ts";
+import type { LiveFile } from "../tree/live-file.ts";
+import { readParsedFiles } from "../tree/tree-reader.ts";
 
 /** Beyond this many workloads or documents, the comparison would hold up every command for seconds. */
 const MAX_COMPARED = 5_000;

@@ -8,10 +8,10 @@ import {
   type WorkloadStatus,
   type WorkloadTrace,
 } from "@ringwall/wire";
-import { convergenceOf } from "../convergence.ts";
+import { convergenceOf } from "../change/convergence.ts";
+import { listWorkloads } from "../fleet/registry.ts";
+import { listStatus } from "../fleet/status.ts";
 import { type Operator, unwrapResponse } from "../operator.ts";
-import { listWorkloads } from "../registry.ts";
-import { listStatus } from "../status.ts";
 import { computeRollout, hasVersion, type Rollout } from "./rollout.ts";
 
 /** Rollout progress of one workload whose policy a commit changed. */

@@ -19,8 +19,8 @@ import { formatSelector } from "@ringwall/labels";
 import { formatIcmpTargets, type PortRange, uncoveredTraffic } from "@ringwall/policy";
 import { tagsText } from "@ringwall/routes";
 import { Protocol, protocolHasPorts, protocolName } from "@ringwall/wire";
-import { type AlwaysAcceptPort, OWN_HOST_TEXT } from "../always-accept.ts";
-import type { ConnectionEffect, FleetNames } from "../connection-effect.ts";
+import type { ConnectionEffect, FleetNames } from "../change/connection-effect.ts";
+import { type AlwaysAcceptPort, OWN_HOST_TEXT } from "../matrix/always-accept.ts";
 
 const NAMES_SHOWN = 3;
 const NO_CHANGES = { opens: [], closes: [] };

@@ -1,6 +1,6 @@
 import type { AuditRecord } from "@ringwall/wire";
-import { authorText } from "../author-text.ts";
 import type { Operator } from "../operator.ts";
+import { authorText } from "../text/author-text.ts";
 import { auditNewestFirst, seekAudit } from "./audit.ts";
 import { readStoredAuditText } from "./stored-audit-text.ts";
 import { isInRange, type TimeRange } from "./time-range.ts";

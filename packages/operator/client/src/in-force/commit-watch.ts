@@ -1,8 +1,8 @@
 import { OperatorError } from "@ringwall/basics";
 import type { CommitSummary, Inputs } from "@ringwall/wire";
-import { readConfigTree } from "../config-tree.ts";
 import { commitsNewestFirst } from "../history/commits.ts";
 import type { Operator } from "../operator.ts";
+import { readConfigTree } from "../tree/config-tree.ts";
 import { type ChangeProgress, type ChangeWatch, isInForce, RolloutReader } from "./change-watch.ts";
 import { DocumentsWatch } from "./documents-watch.ts";
 import { contentKey, type NamedDocuments } from "./find-lacking.ts";

@@ -1,5 +1,5 @@
+import { listWorkloads } from "../fleet/registry.ts";
 import type { Operator } from "../operator.ts";
-import { listWorkloads } from "../registry.ts";
 import { findLacking, type NamedDocuments } from "./find-lacking.ts";
 import { type Laggard, listLaggards } from "./laggards.ts";
 import type { Lack, Sorted } from "./triage.ts";

@@ -5,9 +5,9 @@ import {
   type MissingAgent,
   type WorkloadStatus,
 } from "@ringwall/wire";
-import { convergenceOf } from "../convergence.ts";
+import { convergenceOf } from "../change/convergence.ts";
+import { listStatus, NOT_SYNCED, stateName } from "../fleet/status.ts";
 import type { Operator } from "../operator.ts";
-import { listStatus, NOT_SYNCED, stateName } from "../status.ts";
 import { readRollout } from "./rollout-pages.ts";
 
 /** A workload that may not enforce its latest policy. */

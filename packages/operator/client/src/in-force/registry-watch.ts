@@ -6,10 +6,10 @@ import {
   type WorkloadPolicy,
   type WorkloadRecord,
 } from "@ringwall/wire";
-import { mapParallel } from "../blobs.ts";
+import { listWorkloads } from "../fleet/registry.ts";
 import { commitsNewestFirst } from "../history/commits.ts";
 import type { Operator } from "../operator.ts";
-import { listWorkloads } from "../registry.ts";
+import { mapParallel } from "../tree/blobs.ts";
 import { type ChangeProgress, type ChangeWatch, RolloutReader } from "./change-watch.ts";
 import { NOT_ENFORCING, readRollout } from "./rollout-pages.ts";
 import {

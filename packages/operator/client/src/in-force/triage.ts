@@ -9,11 +9,11 @@ import {
   WorkloadSource,
   type WorkloadStatus,
 } from "@ringwall/wire";
-import { mapParallel } from "../blobs.ts";
-import { isRevoked } from "../inventory-view.ts";
+import { isRevoked } from "../fleet/inventory-view.ts";
+import { readPolicy } from "../fleet/policy.ts";
+import { listStatus } from "../fleet/status.ts";
 import { type Operator, unwrapResponse } from "../operator.ts";
-import { readPolicy } from "../policy.ts";
-import { listStatus } from "../status.ts";
+import { mapParallel } from "../tree/blobs.ts";
 import { NOT_ENFORCING } from "./rollout-pages.ts";
 
 /** The registrar's page size. */

@@ -11,8 +11,8 @@ import {
   type WorkloadSpec,
 } from "@ringwall/policy";
 import { normalizeCidr } from "@ringwall/rendered";
-import type { FleetSnapshot } from "../fleet.ts";
-import { formatIdList } from "../id-list.ts";
+import type { FleetSnapshot } from "../fleet/fleet.ts";
+import { formatIdList } from "../text/id-list.ts";
 
 type Fleet = Pick<FleetSnapshot, "workloads">;
 

@@ -1,5 +1,5 @@
 import { type EffectiveWorkload, findLockedOutWorkloads, findQuarantines } from "@ringwall/policy";
-import type { FleetSnapshot } from "../fleet.ts";
+import type { FleetSnapshot } from "../fleet/fleet.ts";
 
 /**
  * Returns the quarantined ones among `chosen` that no rule would let anyone reach if they stayed

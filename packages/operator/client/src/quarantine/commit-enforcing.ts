@@ -1,6 +1,6 @@
 import { OperatorError } from "@ringwall/basics";
 import { effectiveWorkloads } from "@ringwall/policy";
-import { type FleetSnapshot, readFleet } from "../fleet.ts";
+import { type FleetSnapshot, readFleet } from "../fleet/fleet.ts";
 import type { Operator } from "../operator.ts";
 
 /**

@@ -9,13 +9,13 @@ import {
   releaseEdit,
   type UnitEdit,
 } from "@ringwall/policy";
-import { bytesOf } from "../bytes.ts";
-import type { Put, Removal } from "../change.ts";
-import type { FleetSnapshot } from "../fleet.ts";
-import { ownUnit, unitPut } from "../inventory-unit.ts";
-import type { LiveFile } from "../live-file.ts";
+import type { Put, Removal } from "../change/change.ts";
+import type { FleetSnapshot } from "../fleet/fleet.ts";
 import type { Operator } from "../operator.ts";
-import { effectiveFile, readTexts } from "../tree.ts";
+import { bytesOf } from "../text/bytes.ts";
+import { ownUnit, unitPut } from "../tree/inventory-unit.ts";
+import type { LiveFile } from "../tree/live-file.ts";
+import { effectiveFile, readTexts } from "../tree/tree.ts";
 
 /** The files that a commit writes and removes to change quarantines. */
 export interface QuarantineFiles {

@@ -1,7 +1,7 @@
 import { create } from "@bufbuild/protobuf";
 import { AgentState, WorkloadStatusSchema } from "@ringwall/wire";
 import { expect, it } from "vitest";
-import type { FleetSnapshot } from "../fleet.ts";
+import type { FleetSnapshot } from "../fleet/fleet.ts";
 import { findQuarantineGaps } from "./gaps.ts";
 
 it("reports a synced agent as not reachable if the quarantine freezes it", () => {

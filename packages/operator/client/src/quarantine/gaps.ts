@@ -17,7 +17,7 @@ import {
   StatusReason,
   type WorkloadStatus,
 } from "@ringwall/wire";
-import type { FleetSnapshot } from "../fleet.ts";
+import type { FleetSnapshot } from "../fleet/fleet.ts";
 
 /** Traffic that some agents let through whatever the policy says. */
 export interface ExemptTraffic {

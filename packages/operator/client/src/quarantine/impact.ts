@@ -2,7 +2,7 @@ import { hostOf, sharedNodeOf } from "@ringwall/analysis";
 import { Isolation, type Quarantine, servingTags, standardQuarantines } from "@ringwall/policy";
 import { serviceOf } from "@ringwall/routes";
 import { readBridgeAddresses } from "@ringwall/wire";
-import type { FleetSnapshot } from "../fleet.ts";
+import type { FleetSnapshot } from "../fleet/fleet.ts";
 
 /** What quarantines cut off besides their own workloads. */
 export interface QuarantineImpact {

@@ -1,5 +1,5 @@
+import { listServices } from "../health/services.ts";
 import type { Operator } from "../operator.ts";
-import { listServices } from "../services.ts";
 
 /** A busy renderer may miss the first, short wait. */
 const WAITS_MS = [undefined, 3000];

@@ -13,10 +13,10 @@ import {
 } from "@ringwall/policy";
 import { normalizeCidr } from "@ringwall/rendered";
 import { isWorkloadId } from "@ringwall/wire";
-import { type FleetSnapshot, findWorkload } from "../fleet.ts";
-import { readPrefixes } from "../read-prefixes.ts";
-import { readSelector } from "../read-selector.ts";
-import { unmatchedText } from "../unmatched.ts";
+import { type FleetSnapshot, findWorkload } from "../fleet/fleet.ts";
+import { unmatchedText } from "../fleet/unmatched.ts";
+import { readPrefixes } from "../text/read-prefixes.ts";
+import { readSelector } from "../text/read-selector.ts";
 import { addressRecorder } from "./addresses.ts";
 
 /** Each allowed workload gets a label. More than a few suggest a prefix that is too wide. */

@@ -5,7 +5,7 @@ import {
   type StoredQuarantine,
 } from "@ringwall/policy";
 import { EnforcementMode, type WorkloadStatus } from "@ringwall/wire";
-import type { FleetSnapshot } from "../fleet.ts";
+import type { FleetSnapshot } from "../fleet/fleet.ts";
 
 /** A quarantined workload whose own policy does not isolate it. */
 export interface UnenforcedQuarantine {

@@ -1,0 +1,56 @@
+import { partitionOf } from "@ringwall/streams";
+import { type Operator, unwrapResponse } from "../operator.ts";
+
+/** A workload to register manually. An omitted field keeps its stored value. */
+export interface Admission {
+  readonly id: string;
+  readonly labels?: Readonly<Record<string, string>>;
+  /** If true, `labels` replace the stored ones. Default: they are added. */
+  readonly replace?: boolean;
+  readonly namespace?: string;
+  /** The public key of its agent. */
+  readonly key?: string;
+  /** Makes it a guest that this workload's agent enforces. */
+  readonly host?: string;
+  /** Makes it a Kubernetes node, whose agent enforces the pods scheduled on it. */
+  readonly node?: boolean;
+  /** The services that it may serve: `<namespace>/<service>` or `<namespace>/*`. "any" removes the list. */
+  readonly services?: readonly string[] | "any" | undefined;
+  /** The reason for going past a check, for the audit log. */
+  readonly override?: string;
+}
+
+/** Registers or updates a workload, and returns the registry revision. Throws OperatorError. */
+export async function admitWorkload(operator: Operator, admission: Admission): Promise<bigint> {
+  const { id, labels = {}, replace, namespace = "", key, host = "", node = false } = admission;
+  const keys = key === undefined ? [] : [key];
+  const { services, override = "" } = admission;
+  const list =
+    services === "any"
+      ? { clearAllowedServices: true }
+      : services && { allowedServices: { patterns: [...services] } };
+  const request = {
+    id,
+    labels,
+    namespace,
+    keys,
+    host,
+    node,
+    override,
+    keepLabels: replace !== true,
+    ...list,
+  };
+  const answer = await operator.call("workload.admit", request, { partition: partitionOf(id) });
+  return unwrapResponse("workload.admit", answer).revision;
+}
+
+/** Removes a workload, and returns the registry revision, or 0 if there was none. Throws OperatorError. */
+export async function deregisterWorkload(
+  operator: Operator,
+  id: string,
+  override = "",
+): Promise<bigint> {
+  const options = { partition: partitionOf(id) };
+  const answer = await operator.call("workload.deregister", { id, override }, options);
+  return unwrapResponse("workload.deregister", answer).revision;
+}

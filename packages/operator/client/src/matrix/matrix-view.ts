@@ -1,0 +1,160 @@
+import {
+  addressColumn,
+  addressRow,
+  connectionMatrix,
+  groupWorkloads,
+  hasOutboundRules,
+  type MatrixCell,
+  nameColumn,
+  type Reachability,
+  type WorkloadGroup,
+} from "@ringwall/analysis";
+import type { Configuration, RuleList } from "@ringwall/policy";
+import type { FilterableWorkload } from "../filter/filter-terms.ts";
+import { matchesFilter, parseFilter } from "../filter/workload-filter.ts";
+import { groupKeyOf } from "./matrix-grouping.ts";
+
+/** Maximum number of groups per axis. Any others are merged into one more group. */
+const GROUPS_MAX = 40;
+/** Maximum number of rows for address groups and prefixes. */
+const ADDRESSES_MAX = 40;
+/** The grouping key that gives each workload its own group. */
+export const BY_ID = "id";
+
+/** Grouping and filters for a connection matrix. */
+export interface MatrixQuery {
+  /** A label key or another grouping of `matrix-grouping.ts`; `id` for single workloads. */
+  readonly by: string;
+  /** Filters for source and destination workloads; empty matches all. */
+  readonly callers: string;
+  readonly called: string;
+}
+
+/** A matrix row (sources) or column (destinations). */
+export interface MatrixSide {
+  /** Unique key: a label value, `(without)`, `(rest)`, `group:corporate` or a prefix. */
+  readonly key: string;
+  readonly kind: "label" | "without" | "rest" | "addresses";
+  /** Number of groups merged into this one; always 1 except for `rest`. */
+  readonly groups: number;
+  /** Indexes into the workload list; empty for an address row. */
+  readonly members: readonly number[];
+  /** Prefixes of an address group. */
+  readonly cidrs: readonly string[];
+}
+
+/** A matrix of the connections that the rules allow, ignoring modes and agents' exemptions. */
+export interface MatrixView {
+  readonly rows: readonly MatrixSide[];
+  readonly columns: readonly MatrixSide[];
+  readonly cells: readonly (readonly MatrixCell[])[];
+  /**
+   * Destinations outside the fleet: all of them, then those that outbound rules name. The cells
+   * have one row for each group of workloads in `rows`. Present only if there are outbound rules.
+   */
+  readonly outbound?: Pick<MatrixView, "columns" | "cells">;
+  /** The first names in the sources' rules, with cells like those of `outbound`. Absent without any. */
+  readonly domains?: {
+    readonly names: readonly string[];
+    readonly cells: readonly (readonly MatrixCell[])[];
+    /** For each row, the names in its own rules. */
+    readonly namedBy: readonly (readonly string[])[];
+    /** Number of names beyond the limit. */
+    readonly omitted: number;
+  };
+}
+
+/**
+ * Groups sources and destinations by a label and computes what the rules allow for each pair of
+ * groups. Throws OperatorError `usage` for an invalid filter.
+ */
+export function matrixView(
+  reach: Reachability,
+  configuration: Configuration,
+  workloads: readonly FilterableWorkload[],
+  query: MatrixQuery,
+  maxGroups = GROUPS_MAX,
+): MatrixView {
+  const side = (filter: string) => {
+    const parsed = parseFilter(filter, workloads);
+    const members = [...workloads.keys()].filter((at) => {
+      const workload = workloads[at];
+      return workload !== undefined && matchesFilter(parsed, workload);
+    });
+    const labelOf = (at: number) => {
+      if (query.by === BY_ID) return workloads[at]?.id;
+      return groupKeyOf(query.by, workloads[at]?.labels ?? {});
+    };
+    return groupWorkloads(members, labelOf, maxGroups).map(sideOf);
+  };
+  const columns = side(query.called);
+  const callers = side(query.callers);
+  const called = columns.map(({ members }) => members);
+  const cells = connectionMatrix(
+    reach,
+    callers.map(({ members }) => members),
+    called,
+  );
+  // A source filter selects workloads, so omit the address rows when one is set.
+  const addresses = query.callers === "" ? addressSides(configuration, "rules") : [];
+  const isOutboundShown = query.called === "" && hasOutboundRules(configuration);
+  return {
+    rows: [...callers, ...addresses],
+    columns,
+    cells: [...cells, ...addresses.map(({ cidrs }) => addressRow(reach, cidrs, called))],
+    ...(isOutboundShown && { outbound: outboundView(reach, configuration, callers) }),
+    ...(isOutboundShown && domainView(reach, callers)),
+  };
+}
+
+function outboundView(
+  reach: Reachability,
+  configuration: Configuration,
+  callers: readonly MatrixSide[],
+): Pick<MatrixView, "columns" | "cells"> {
+  const outside = addressSide("(outside)", ["0.0.0.0/0", "::/0"]);
+  // A prefix that holds only workloads is covered by their columns, which also ask their end.
+  const named = addressSides(configuration, "outbound").filter(({ cidrs }) =>
+    reach.hasOutside(cidrs),
+  );
+  const columns = [outside, ...named];
+  const groups = callers.map(({ members }) => members);
+  const byColumn = columns.map(({ cidrs }) => addressColumn(reach, cidrs, groups));
+  return { columns, cells: groups.map((_, row) => byColumn.flatMap((cells) => cells[row] ?? [])) };
+}
+
+function domainView(
+  reach: Reachability,
+  callers: readonly MatrixSide[],
+): Pick<MatrixView, "domains"> {
+  const groups = callers.map(({ members }) => members);
+  const namedBy = groups.map((group) => reach.domainsOf(group));
+  const all = [...new Set(namedBy.flat())].sort();
+  if (all.length === 0) return {};
+  const names = all.slice(0, ADDRESSES_MAX);
+  const byColumn = names.map((name) => nameColumn(reach, name, groups));
+  const cells = groups.map((_, row) => byColumn.flatMap((column) => column[row] ?? []));
+  return { domains: { names, cells, namedBy, omitted: all.length - names.length } };
+}
+
+function sideOf({ value, isRest, groups, members }: WorkloadGroup): MatrixSide {
+  const kind = isRest ? "rest" : value === undefined ? "without" : "label";
+  return { key: value ?? `(${kind})`, kind, groups, members, cidrs: [] };
+}
+
+function addressSide(key: string, cidrs: readonly string[]): MatrixSide {
+  return { key, kind: "addresses", groups: 1, members: [], cidrs };
+}
+
+/** Returns the address groups and literal prefixes that the rules of one direction refer to. */
+function addressSides({ addressGroups, rulesets }: Configuration, list: RuleList): MatrixSide[] {
+  const peers = rulesets.flatMap((ruleset) => (ruleset[list] ?? []).flatMap((rule) => rule.peers));
+  const named = new Set(peers.flatMap(({ addressGroup }) => addressGroup ?? []));
+  const prefixes = new Set(peers.flatMap(({ cidr }) => cidr ?? []));
+  return [
+    ...addressGroups
+      .filter(({ name }) => named.has(name))
+      .map(({ name, cidrs }) => addressSide(`group:${name}`, cidrs)),
+    ...[...prefixes].sort().map((cidr) => addressSide(cidr, [cidr])),
+  ].slice(0, ADDRESSES_MAX);
+}

@@ -1,0 +1,33 @@
+import { type Configuration, type InventorySpec, ownUnitName } from "@ringwall/policy";
+import type { Put } from "../change/change.ts";
+import { bytesOf } from "../text/bytes.ts";
+import type { LayerName, LiveFile } from "./live-file.ts";
+import type { LiveTree } from "./tree.ts";
+import { effectiveFile, inventoryPath } from "./tree.ts";
+
+/** A workload's own inventory document: the effective copy, or the one to be created. */
+export interface OwnUnit {
+  readonly name: string;
+  readonly layer: LayerName;
+  readonly path: string;
+  /** The document's file in the live tree; undefined if it does not exist yet. */
+  readonly file: LiveFile | undefined;
+  readonly spec: InventorySpec | undefined;
+}
+
+/**
+ * Finds the inventory document that names a workload. A new one is named after the workload and
+ * goes into the environment layer, because a workload belongs to one environment.
+ */
+export function ownUnit(tree: LiveTree, configuration: Configuration, workload: string): OwnUnit {
+  const spec = configuration.inventory.find((unit) => unit.workload === workload);
+  const name = ownUnitName(configuration, workload);
+  const path = inventoryPath(name);
+  const file = spec === undefined ? undefined : effectiveFile(tree, path);
+  return { name, layer: file?.layer ?? "environment", path, file, spec };
+}
+
+/** Returns the Put that writes `text` to the document's file. */
+export function unitPut(unit: OwnUnit, text: string): Put {
+  return { layer: unit.layer, path: unit.path, bytes: bytesOf(text) };
+}

@@ -6,9 +6,9 @@ import {
   syncWarning,
   type TopologyChange,
 } from "@ringwall/bus/client";
+import { type Check, fail, ok, warn } from "@ringwall/host-setup/check";
 import { STREAMS } from "@ringwall/streams";
 import { hasQuorum, type StoreStatus } from "@ringwall/wire";
-import { type Check, fail, ok, warn } from "./check.ts";
 import { roomChecks } from "./room-checks.ts";
 import { checkLocalClock } from "./server-checks.ts";
 import { checkServerVersion } from "./server-version.ts";

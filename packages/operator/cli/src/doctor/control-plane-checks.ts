@@ -9,6 +9,7 @@ import {
   readLiveTree,
   stateName,
 } from "@ringwall/client";
+import { type Check, fail, listed, ok, warn } from "@ringwall/host-setup/check";
 import { SERVICE_NAMES } from "@ringwall/keys";
 import {
   FAULTY_STATES,
@@ -28,7 +29,6 @@ import {
   surveyFacts,
 } from "../problems/read-facts.ts";
 import type { Survey } from "../survey.ts";
-import { type Check, fail, listed, ok, warn } from "./check.ts";
 import { readGuestChecks } from "./guest-checks.ts";
 import { serviceListChecks } from "./service-list-check.ts";
 

@@ -1,6 +1,6 @@
 import { isoTime, timeText } from "@ringwall/basics";
 import { EXPIRY_KINDS, type Expiry, findNearExpiries } from "@ringwall/bus/client";
-import { type Check, ok } from "./check.ts";
+import { type Check, ok } from "@ringwall/host-setup/check";
 import { problemChecks } from "./problem-checks.ts";
 
 /** Returns one check for each certificate, and one for credentials that have an expiry date. */

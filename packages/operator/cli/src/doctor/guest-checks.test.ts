@@ -1,4 +1,5 @@
 import { create } from "@bufbuild/protobuf";
+import type { Check } from "@ringwall/host-setup/check";
 import {
   AgentState,
   ContainerNoteKind,
@@ -7,7 +8,6 @@ import {
   WorkloadStatusSchema,
 } from "@ringwall/wire";
 import { expect, it } from "vitest";
-import type { Check } from "./check.ts";
 import { guestChecks } from "./guest-checks.ts";
 
 const lines = (checks: readonly Check[]) =>

@@ -3,6 +3,14 @@ import { count, listWorkloads, type Operator } from "@ringwall/client";
 import { NetworkReader } from "@ringwall/host-network";
 import { ENABLE_NRI, fleetPoolChecks, WITHOUT_NRI } from "@ringwall/host-setup";
 import {
+  type Check,
+  listed,
+  MAX_LISTED,
+  ok,
+  warn,
+  warnBetweenHosts,
+} from "@ringwall/host-setup/check";
+import {
   AgentState,
   type HostFacts,
   masqueradesOf,
@@ -11,7 +19,6 @@ import {
   type WorkloadStatus,
 } from "@ringwall/wire";
 import { noteNames, noteText } from "../output/container-notes.ts";
-import { type Check, listed, MAX_LISTED, ok, warn, warnBetweenHosts } from "./check.ts";
 import { sourceChecks } from "./source-checks.ts";
 
 /** Checks how the fleet's guests are enforced. Returns nothing for a fleet without guests. */

@@ -1,6 +1,6 @@
 import { OperatorError } from "@ringwall/basics";
+import { fail, ok } from "@ringwall/host-setup/check";
 import { expect, it } from "vitest";
-import { fail, ok } from "./check.ts";
 import { withHostingCluster } from "./kubernetes-checks.ts";
 
 const KNOWN = { namespace: "ringwall" };

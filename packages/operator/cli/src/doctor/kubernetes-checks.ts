@@ -7,11 +7,11 @@ import {
   readFleet,
   readPolicy,
 } from "@ringwall/client";
+import { type Check, ok, warn } from "@ringwall/host-setup/check";
 import { NAMESPACE_LABEL, SERVICE_ACCOUNT_LABEL } from "@ringwall/kubernetes";
 import { readNewPodDecision } from "@ringwall/rendered";
 import { readHostFacts } from "@ringwall/wire";
 import type { ClusterAddress } from "../connection/cluster-url.ts";
-import { type Check, ok, warn } from "./check.ts";
 import { COMPONENT_LABEL, natsAccessCheck } from "./nats-access-check.ts";
 import { nodeChecks } from "./node-checks.ts";
 import { rebootChecks } from "./reboot-checks.ts";

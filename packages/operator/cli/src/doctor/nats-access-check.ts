@@ -1,9 +1,9 @@
 import { count, findDeniedNatsCallers, fleetModel } from "@ringwall/client";
+import { type Check, listed, ok, warn } from "@ringwall/host-setup/check";
 import { SERVICE_NAMES } from "@ringwall/keys";
 import { NAMESPACE_LABEL, NODE_LABEL } from "@ringwall/kubernetes";
 import type { Configuration } from "@ringwall/policy";
 import type { WorkloadRecord } from "@ringwall/wire";
-import { type Check, listed, ok, warn } from "./check.ts";
 
 /** The label by which the chart tells its pods apart. */
 export const COMPONENT_LABEL = "app.kubernetes.io/name";

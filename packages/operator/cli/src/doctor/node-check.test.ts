@@ -1,5 +1,5 @@
+import { fail, ok } from "@ringwall/host-setup/check";
 import { expect, test } from "vitest";
-import { fail, ok } from "./check.ts";
 import { nodeCheck } from "./node-check.ts";
 
 test.each(["20.19.0", "20.100.1", "22.0.0", "24.1.0", "100.0.0"])(

@@ -1,5 +1,5 @@
+import { type Check, fail, ok } from "@ringwall/host-setup/check";
 import manifest from "../../package.json" with { type: "json" };
-import { type Check, fail, ok } from "./check.ts";
 
 /** Oldest supported Node release, as `major.minor`. */
 const OLDEST_NODE = manifest.engines.node.replace(">=", "");

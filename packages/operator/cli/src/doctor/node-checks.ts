@@ -3,11 +3,11 @@
 import { packetCidr } from "@ringwall/addresses";
 import { groupBy } from "@ringwall/basics";
 import { count, findClosedToNewNodes } from "@ringwall/client";
+import { type Check, fail, listed, ok, warn } from "@ringwall/host-setup/check";
 import { nodeWorkloadId } from "@ringwall/kubernetes";
 import type { Configuration } from "@ringwall/policy";
 import { NODE_ATTRIBUTE, readNodeNetwork, type WorkloadRecord } from "@ringwall/wire";
 import type { AgentPlacement } from "../kubernetes/read-nodes.ts";
-import { type Check, fail, listed, ok, warn } from "./check.ts";
 
 const BRIDGED_PODS = "bridged pods";
 /** The chart's default, in thousandths of a core. */

@@ -1,5 +1,6 @@
 /** Formats the catalogue's problems as checks. */
 import { groupBy } from "@ringwall/basics";
+import { type Check, MAX_LISTED } from "@ringwall/host-setup/check";
 import { type Facts, findProblems, isCritical, type Problem } from "@ringwall/problems";
 import {
   groupProblems,
@@ -7,7 +8,6 @@ import {
   type ProblemGroup,
   withDetails,
 } from "../problems/problem-groups.ts";
-import { type Check, MAX_LISTED } from "./check.ts";
 
 /** Returns a check for each problem that the facts show. */
 export function problemChecks(facts: Facts): Check[] {

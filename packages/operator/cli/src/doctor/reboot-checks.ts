@@ -1,10 +1,10 @@
 /** Checks that no pod can start on a rebooted node before its agent has loaded the rules. */
 import { groupBy } from "@ringwall/basics";
 import { count } from "@ringwall/client";
+import { type Check, listed, ok, warn } from "@ringwall/host-setup/check";
 import { NODE_LABEL_PREFIX, nodeWorkloadId } from "@ringwall/kubernetes";
 import { type BootGateState, NODE_ATTRIBUTE, type WorkloadRecord } from "@ringwall/wire";
 import type { PlacedNode } from "../kubernetes/read-nodes.ts";
-import { type Check, listed, ok, warn } from "./check.ts";
 
 const SUBJECT = "pods at boot";
 const GUIDE = "docs/kubernetes/nodes.md#boot-gate";

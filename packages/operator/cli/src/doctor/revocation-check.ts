@@ -2,9 +2,9 @@ import { readFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { type Bus, isDenied } from "@ringwall/bus/client";
 import { count } from "@ringwall/client";
+import { type Check, fail, warn } from "@ringwall/host-setup/check";
 import { findDefaultKeys } from "@ringwall/installation";
 import { ACCOUNT_LOOKUP, ACCOUNTS_FILE, missingRevocations, SERVER_FOLDER } from "@ringwall/keys";
-import { type Check, fail, warn } from "./check.ts";
 
 const SUBJECT = "revocations";
 const LOOKUP_MS = 3000;

@@ -12,8 +12,8 @@ import {
   STORE_WARN_RATIO,
   type StoreUsage,
 } from "@ringwall/bus/client";
+import { type Check, fail, ok, warn } from "@ringwall/host-setup/check";
 import type { StoreStatus } from "@ringwall/wire";
-import { type Check, fail, ok, warn } from "./check.ts";
 import { problemChecks } from "./problem-checks.ts";
 
 const RESERVE = "reserve";

@@ -1,6 +1,6 @@
 import { MAX_CLOCK_SKEW_MS } from "@ringwall/bus/client";
+import { type Check, fail, ok, warn } from "@ringwall/host-setup/check";
 import type { Survey } from "../survey.ts";
-import { type Check, fail, ok, warn } from "./check.ts";
 import { problemChecks } from "./problem-checks.ts";
 
 const SKEW_WARN_MS = 500;

@@ -1,4 +1,4 @@
-import { type Check, fail, ok, warn } from "./check.ts";
+import { type Check, fail, ok, warn } from "@ringwall/host-setup/check";
 
 /** Oldest nats-server release line with all the JetStream features that Ringwall needs. */
 const OLDEST = [2, 12] as const;

@@ -1,6 +1,6 @@
 import { OperatorError } from "@ringwall/basics";
 import { findUnlimitedEndpoints, type Operator } from "@ringwall/client";
-import { type Check, listed, warn } from "./check.ts";
+import { type Check, listed, warn } from "@ringwall/host-setup/check";
 
 const SUBJECT = "service lists";
 

@@ -1,5 +1,6 @@
 /** Reports what the hosts' source checks have dropped, where they fall short, and the guests that skip them. */
 import { groupBy } from "@ringwall/basics";
+import { type Check, listed, MAX_LISTED, ok, warn } from "@ringwall/host-setup/check";
 import {
   describeSourceDrops,
   EnforcementMode,
@@ -7,7 +8,6 @@ import {
   readHostFacts,
   type WorkloadStatus,
 } from "@ringwall/wire";
-import { type Check, listed, MAX_LISTED, ok, warn } from "./check.ts";
 
 const GUIDE = "docs/setup/guests.md#source-checks";
 

@@ -2,6 +2,7 @@ import { failure, messageOf, OperatorError, success } from "@ringwall/basics";
 import { isClustered } from "@ringwall/bus/client";
 import { latestServerReport } from "@ringwall/client";
 import { hasAgent, hostChecks, mayChangeFirewall } from "@ringwall/host-setup";
+import { type Check, fail, forOneHost, type Verdict } from "@ringwall/host-setup/check";
 import { accountOf } from "@ringwall/keys";
 import { findProblems, withoutEffectsOfHold } from "@ringwall/problems";
 import { Command } from "commander";
@@ -10,7 +11,6 @@ import { parseClusterUrl } from "../../connection/cluster-url.ts";
 import { findContext } from "../../connection/context.ts";
 import { surveyServices } from "../../connection/survey-services.ts";
 import { busChecks } from "../../doctor/bus-checks.ts";
-import { type Check, fail, forOneHost, type Verdict } from "../../doctor/check.ts";
 import { type ControlPlaneReport, inspectControlPlane } from "../../doctor/control-plane-checks.ts";
 import { expiryChecks } from "../../doctor/expiry-checks.ts";
 import {

@@ -62,6 +62,10 @@ export async function bench(): Promise<void> {
     "repo/gateways/shop/resources/policy/inventory/all/inventory.yaml",
     "kind: Inventory\nname: all\nselector: env=prod\nmode: enforced\n",
   );
+  write(
+    "repo/gateways/shop/resources/tests/connection-tests/example-shop/connection-tests.yaml",
+    "kind: ConnectionTests\nname: example-shop\ntests: [{ from: app=app-2, to: app=app-1, allowed: [8443/tcp] }]\n",
+  );
   await time(0, `apply ${REPO} --no-wait`);
   await plane.ready();
   for (const path of [pathOf(7), "changed.yaml"]) write(path, ruleset(7, 8081));

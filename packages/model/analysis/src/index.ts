@@ -34,6 +34,7 @@ export {
   RecordedConnections,
   type RecordedOutcome,
 } from "./connections/recorded-connections.ts";
+export { labelFilter } from "./connections/selector-filters.ts";
 export { type SetName, SetNames } from "./connections/set-names.ts";
 export { sharedCloses } from "./connections/shared-closes.ts";
 export { groupWorkloads, type WorkloadGroup } from "./connections/workload-groups.ts";

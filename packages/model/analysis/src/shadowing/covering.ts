@@ -7,6 +7,7 @@ import {
   selectorTerms,
 } from "@ringwall/labels";
 import type { SelectorSpec } from "@ringwall/policy";
+import { memoize } from "@ringwall/wire";
 
 /** IPv6 addresses are numbered after the IPv4 addresses, so that one list holds both. */
 const IPV6_OFFSET = 1n << 32n;
@@ -53,11 +54,19 @@ export function coversRanges(
 
 /** True if every set of labels that matches `inner` also matches `outer`. */
 export function coversSelector(outer: SelectorSpec, inner: SelectorSpec): boolean {
-  if (isEveryWorkload(outer)) return true;
-  if (!hasPositiveTerm(outer)) return false;
-  const given = selectorTerms(inner);
-  return selectorTerms(outer).every((wanted) => given.some((term) => implies(term, wanted)));
+  const wanted = factsOf(outer);
+  if (wanted.isEvery) return true;
+  if (!wanted.isPositive) return false;
+  const given = factsOf(inner).terms;
+  return wanted.terms.every((each) => given.some((term) => implies(term, each)));
 }
+
+/** Each scope is compared with that of every tiered ruleset. */
+const factsOf = memoize((selector: SelectorSpec) => ({
+  isEvery: isEveryWorkload(selector),
+  isPositive: hasPositiveTerm(selector),
+  terms: selectorTerms(selector),
+}));
 
 function implies(given: SelectorTerm, wanted: SelectorTerm): boolean {
   if (given.key !== wanted.key) return false;

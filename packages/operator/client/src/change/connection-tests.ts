@@ -1,4 +1,4 @@
-import { type FleetModel, testFindings } from "@ringwall/analysis";
+import { type FleetModel, surelyPassesTests, testFindings } from "@ringwall/analysis";
 import { type FindingLine, OperatorError } from "@ringwall/basics";
 import {
   clusterHoldReason,
@@ -92,8 +92,9 @@ function modelWarnings(tree: ParsedTree, model: FleetModel | undefined): Finding
   const { workloads } = model;
   const keyOf = ({ file, line, path }: Finding) => `${file}:${line}:${path}`;
   return withSizeLimitError(() => {
-    const byRules = new Set(testFindings(tree, workloads).map(keyOf));
-    return testFindings(tree, workloads, undefined, model)
+    const failed = testFindings(tree, workloads, undefined, model);
+    const byRules = new Set((failed.length === 0 ? [] : testFindings(tree, workloads)).map(keyOf));
+    return failed
       .filter((finding) => !byRules.has(keyOf(finding)))
       .map((finding): Finding => ({ ...finding, warning: true }));
   });
@@ -107,7 +108,9 @@ export function testChange(
   { before, tree, workloads, model }: BeforeAfter,
   locate: TestedTree["locate"],
 ): readonly FindingLine[] {
-  const byRules = withSizeLimitError(() => testFindings(tree, workloads, before));
+  const byRules = withSizeLimitError(() =>
+    surelyPassesTests(tree.configuration, workloads) ? [] : testFindings(tree, workloads, before),
+  );
   return locate([...byRules, ...modelWarnings(tree, model)]);
 }
 

@@ -1,4 +1,4 @@
-import { dataplaneOf } from "@ringwall/analysis";
+import { dataplaneOf, labelFilter } from "@ringwall/analysis";
 import { count } from "@ringwall/basics";
 import { matches } from "@ringwall/labels";
 import {
@@ -108,6 +108,7 @@ function needsOf(
   records: readonly WorkloadRecord[],
 ): { level: number; takesDomainNames: boolean }[] {
   const scopes = orderedScopes(configuration);
+  const mayBeOrdered = labelFilter(scopes.map(({ scope }) => scope));
   const namingScopes = scopes.filter(({ level }) => level > GUESTS_LEVEL);
   const documents = (configuration.kubernetesPolicies ?? []).filter((each) => each.domainNames);
   const specs = records.map(workloadSpec);
@@ -126,6 +127,7 @@ function needsOf(
     const levelOf = () => {
       if (resetting.has(spec?.id ?? "")) return RESET_ROUTES_LEVEL;
       if (isRouted) return CLUSTER_ROUTES_LEVEL;
+      if (!mayBeOrdered(labels)) return 1;
       // A cluster has thousands of pods and rulesets, so skip those that cannot freeze a guest.
       return (isGuest ? namingScopes : scopes).find(selects)?.level ?? 1;
     };

@@ -8,7 +8,13 @@ const program = { node: "node", script: "script", mounts: [] };
 const INSTALLED = [
   ...readdirSync(new URL("../../../deploy/systemd", import.meta.url)),
   ...Object.keys(
-    formatUnits({ directory: "/", natsServer: "nats", controlPlane: program, console: program }),
+    formatUnits({
+      directory: "/",
+      natsServer: "nats",
+      controlPlane: program,
+      cli: program,
+      console: program,
+    }),
   ),
 ];
 

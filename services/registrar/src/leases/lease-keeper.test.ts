@@ -262,7 +262,7 @@ describe("the lease keeper", () => {
     const fleet = new Fleet(100);
     fleet.run(2 * MINUTE, ids(50));
     expect(fleet.presences()).toEqual({ LIVE: 100 });
-    expect(fleet.keeper.lift("the site burnt down", fleet.nowMs)).toBe(50);
+    expect(fleet.keeper.lift("the site burnt down", fleet.nowMs)).toHaveLength(50);
     fleet.run(3 * SECOND, ids(50));
     expect(fleet.expired()).toEqual(ids(50, 50));
     expect(fleet.gauge("ringwall_mass_expiry", "stale")).toBe(0);

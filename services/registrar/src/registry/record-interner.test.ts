@@ -38,6 +38,7 @@ describe("RecordInterner", () => {
       takesNodeRoutes: true,
       takesWideSets: true,
       runsWithoutAddress: true,
+      isLoginRevoked: true,
       endpointProblem: "x",
       confirmId: 1n,
       allowedServices: { patterns: ["shop/*"] },

@@ -242,7 +242,7 @@ describe("alerts", () => {
   });
 
   it("an enforced host with the file backend fires as degraded", { tags: "core" }, async () => {
-    await until(/./, "mode", "m-1", "enforced", "--expect-closed=1");
+    await until(/./, "mode", "m-1", "enforced", "--expect-closed=1", "--no-wait");
     expect(await arrival("host-degraded", "firing", /m-1/)).toMatchObject({
       subjects: [{ id: "m-1", detail: expect.stringMatching(/only writes its rules to a file/) }],
     });

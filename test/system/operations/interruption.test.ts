@@ -59,9 +59,9 @@ async function interruptedAsking(subject: string, args: readonly string[]) {
 
 /** Interrupts `workload admit` while its request waits at a frozen registrar. */
 async function admitInterrupted(noticed: () => void) {
-  // Freeze the registrar as late as possible, when the CLI checks the environment. If it were
+  // Freeze the registrar as late as possible, when the CLI reads the rules. If it were
   // frozen longer, it would lose its partitions and could not answer until it regained them.
-  bus.nc.subscribe("rw.api.config.tree", {
+  bus.nc.subscribe("rw.api.config.get-blob", {
     max: 1,
     callback: () => plane.process("registrar").freeze(),
   });

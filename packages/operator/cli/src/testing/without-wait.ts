@@ -2,11 +2,11 @@ import { commandsNamedIn } from "../command-list.ts";
 import { buildProgram } from "../program.ts";
 
 /**
- * Adds `--no-wait` to a command that has that option, unless the arguments say how to wait. It suits the
+ * Adds `--no-wait` to a command that has that option, unless the arguments say how to wait, or only list. It suits the
  * setup of a test, whose agents may be stopped or still to start.
  */
 export async function withoutWait(args: readonly string[]): Promise<readonly string[]> {
-  if (args.some((word) => /^--(no-)?wait\b/.test(word))) return args;
+  if (args.some((word) => /^--(wait|no-wait|list)\b/.test(word))) return args;
   const sink = { write: () => true };
   const interrupted = new AbortController().signal;
   const context = { stdout: sink, stderr: sink, environment: {}, interrupted };

@@ -232,7 +232,7 @@ it("explain, test and matrix agree on every pair of hosts and pods", {
 describe("flows --not-allowed", { timeout: 90_000 }, () => {
   it("evaluates a deleted caller by the labels that it had", { tags: "core" }, async () => {
     await record(FlowVerdict.NOT_ALLOWED, [ADDRESSES.shop_job, 7000], [ADDRESSES.shop_job, 7001]);
-    await must("workload", "deregister", "shop_job");
+    await must("workload", "deregister", "shop_job", "--override", "the job has ended");
     await expect.poll(notAllowed, POLL).toEqual(["shop_job 7001/tcp"]);
   });
 

@@ -90,8 +90,8 @@ describe("CLI output", () => {
   it("rollback --dry-run shows the hosts that leave enforced mode and the required --expect-unenforced", async () => {
     await plane.must(["mode", "web-1", "enforced", "--expect-closed", "1"]);
     const foreseen = await plane.must(["rollback", "--dry-run"]);
-    expect(foreseen).toContain(
-      "1 workload no longer enforced: web-1\nthis requires --expect-unenforced 1: web-1\n",
+    expect(foreseen).toMatch(
+      /^1 workload no longer enforced: web-1$.*^stops the commit: .*add --expect-unenforced 1 /ms,
     );
     const refused = await plane.ringwall(["rollback", "--yes"]);
     expect(refused).toMatchObject({

@@ -37,7 +37,7 @@ export const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
   ],
   "explain route": ["api-1 shop/payments"],
   apply: ["rules.yaml --dry-run", "--repo . --env prod"],
-  delete: ["ruleset reporting --dry-run"],
+  delete: ["ruleset reporting --dry-run --override retired"],
   label: ["web-1 team=storefront --dry-run"],
   mode: ["'role=cart env=prod' enforced --expect 1"],
   quarantine: ["web-1 --allow bastion-1", "web-1 --release"],

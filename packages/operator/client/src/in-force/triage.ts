@@ -1,5 +1,6 @@
 import { OperatorError } from "@ringwall/basics";
 import { NOT_ENFORCING_REASONS } from "@ringwall/problems";
+import { readAdmittedProjects } from "@ringwall/rendered";
 import {
   EnforcementMode,
   type MissingAgent,
@@ -67,8 +68,8 @@ export function hasHadAgent({ agent, status }: Facts): boolean {
 }
 
 /**
- * Tells which of the workloads that lack a change matter. One matters if it is enforced, or still runs
- * an enforced policy. A quarantined workload is enforced. A pod that does not run has nothing to protect.
+ * Tells which of the workloads that lack a change matter. One matters if it is enforced, still runs
+ * an enforced policy, or hosts enforced containers. A quarantined workload is enforced. A pod that does not run has nothing to protect.
  */
 export class Triage {
   readonly #operator: Operator;
@@ -144,7 +145,11 @@ export class Triage {
     if (isStoppedPod || (this.#ignoresExpired && agent?.presence === Presence.EXPIRED))
       return "absent";
     if (reason === NOT_ENFORCING) return record.enforced ? { kind: "file-backend" } : "absent";
-    if (!record.enforced && !(await this.#mayRunEnforced(workload, facts))) return "unenforced";
+    const matters =
+      record.enforced ||
+      (await this.#mayRunEnforced(workload, facts)) ||
+      (await this.#enforcesContainers(workload, facts));
+    if (!matters) return "unenforced";
     if (reason !== "offline") return "pending";
     if (agent !== undefined && isRevoked(agent)) return { kind: "revoked", host: agent.id };
     return hasHadAgent(facts) ? "pending" : { kind: "no-agent" };
@@ -164,6 +169,13 @@ export class Triage {
       this.#modes.delete(key);
       throw error;
     });
+  }
+
+  /** A host's containers have no records until its agent has the policy that admits them. */
+  async #enforcesContainers(workload: string, facts: Facts): Promise<boolean> {
+    if (facts.record?.host !== "" || !hasHadAgent(facts)) return false;
+    const latest = await tryReadPolicy(this.#operator, workload, 0n);
+    return [...readAdmittedProjects(latest?.policy).values()].some(({ isEnforced }) => isEnforced);
   }
 
   /** True if one of the last versions before `head` was enforced, or none of them is kept. */

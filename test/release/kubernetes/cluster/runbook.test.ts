@@ -82,7 +82,7 @@ rules:
     entries: [tcp/8222]
 `;
   // This can cut an agent off at once, so the commit may never converge.
-  await run("ringwall", ["apply", "-f", "-"], ruleset);
+  await run("ringwall", ["apply", "-f", "-", "--no-wait"], ruleset);
   await awaitWarning("monitor-nats");
   await loseControlPlane();
 

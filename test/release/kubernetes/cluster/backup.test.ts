@@ -20,7 +20,7 @@ it("the chart's own backup outlasts its pod, and is restored", { timeout: 900_00
   const archives = (await shell("ls ringwall-backups/*.backup")).trim().split("\n");
   expect(archives.length).toBeGreaterThan(1);
 
-  await ringwall("token", "create", "--id", "after-backup");
+  await ringwall("token", "create", "--id", "after-backup", "--agents-url", "nats://nats:4222");
   vi.stubEnv("BACKUP", archives.at(-1));
   vi.stubEnv("PROFILE", process.env.RINGWALL_TEST_PROFILE || "small");
   vi.stubEnv("STORE", `daily-${Date.now()}`);

@@ -46,6 +46,7 @@ export class Lab implements AsyncDisposable {
   readonly net: Netlab;
   readonly #resources: AsyncDisposableStack;
   readonly #ports: readonly PeerPort[] | undefined;
+  readonly #anyService: string;
   readonly #machines = new Map<string, Host>();
   readonly #workloads = new Set<string>();
 
@@ -55,6 +56,8 @@ export class Lab implements AsyncDisposable {
     this.net = net;
     this.#resources = owned;
     this.#ports = options.ports;
+    // The oldest releases lack the option.
+    this.#anyService = options.plane?.root === undefined ? "--services any " : "";
   }
 
   /**
@@ -68,9 +71,7 @@ export class Lab implements AsyncDisposable {
     options: LabOptions = {},
   ): Promise<Scenario> {
     await using made = new AsyncDisposableStack();
-    // Scenarios probe ports and then close them, which the guard would refuse once a host has reported.
-    const environment = { RINGWALL_GUARD: "off", ...options.plane?.environment };
-    const plane = made.use(await ControlPlane.start({ ...options.plane, environment }));
+    const plane = made.use(await ControlPlane.start(withoutGuard(options.plane)));
     const net = made.use(await Netlab.open(`lab${++labCount}`));
     made.use(await BusRelay.open(net, plane.directory, plane.nats.port));
     const lab = new this(plane, net, made.move(), options);
@@ -132,7 +133,7 @@ export class Lab implements AsyncDisposable {
   async admit(name: string, labels: string, host?: string): Promise<void> {
     const place = host === undefined ? `--key ${AGENT_KEY}` : `--host ${host}`;
     await this.ringwall(
-      `workload admit ${name} --services any --namespace shop ${place} ${labels}`,
+      `workload admit ${name} ${this.#anyService}--namespace shop ${place} ${labels}`,
     );
     this.#workloads.add(name);
   }
@@ -213,4 +214,18 @@ export class Lab implements AsyncDisposable {
       if (labels !== undefined) this.host(name).startAgent();
     if (documents !== undefined) await this.synced();
   }
+}
+
+/**
+ * Scenarios probe ports and then close them, which the flow guard would refuse once a host has reported.
+ * Earlier releases have it off already.
+ */
+function withoutGuard(plane: PlaneOptions = {}): PlaneOptions {
+  if (plane.root !== undefined || plane.environment?.RINGWALL_GUARD !== undefined) return plane;
+  const settings = { ...plane.settings };
+  for (const name of ["control-plane", "version-keeper"] as const) {
+    const environment = { RINGWALL_GUARD: "off", ...settings[name]?.environment };
+    settings[name] = { ...settings[name], environment };
+  }
+  return { ...plane, settings };
 }

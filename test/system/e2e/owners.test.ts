@@ -491,6 +491,7 @@ it("a team's connection test is a warning for a quarantine, and stops no later a
   expect(outcome.stdout).toContain("everything → ");
   expect(outcome.stdout).not.toContain("open connections can stay");
   merge(search, FIX, rulesetText("fix", 1, "search"));
-  await ok(search, "apply");
+  // The quarantined host has no agent to wait for.
+  await ok(search, "apply", "--no-wait");
   await plane.must(["quarantine", "search-1", "--release"]);
 });

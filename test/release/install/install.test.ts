@@ -17,11 +17,14 @@ let site: Site;
 let server: Machine;
 let host: Machine;
 
+/** The test's own probe of the denied port may be a recorded flow by now. */
+const enforce = () => server.run(`${documented("install=enforce").trim()} --override probes`);
+
 /** A new policy reaches the host's kernel only through a running agent that can read its keys. */
 async function expectAgentConnected(): Promise<void> {
   await server.waitFor(documented("install=simulate"));
   await site.expectOpen(DENIED_PORT);
-  await server.run(documented("install=enforce"));
+  await enforce();
   await site.expectEnforced();
 }
 
@@ -65,7 +68,7 @@ describe.skipIf(missingPrerequisites().length > 0)("host packages under systemd"
     await server.run(documented("install=policy"));
     await server.run(documented("install=simulate"));
     await site.expectOpen(DENIED_PORT);
-    await server.run(documented("install=enforce"));
+    await enforce();
     await site.expectEnforced();
     expect(await host.run("ringwall agent status")).toContain("in force  the stored policy");
   });

@@ -46,7 +46,6 @@ export class Lab implements AsyncDisposable {
   readonly net: Netlab;
   readonly #resources: AsyncDisposableStack;
   readonly #ports: readonly PeerPort[] | undefined;
-  readonly #anyService: string;
   readonly #machines = new Map<string, Host>();
   readonly #workloads = new Set<string>();
 
@@ -56,8 +55,6 @@ export class Lab implements AsyncDisposable {
     this.net = net;
     this.#resources = owned;
     this.#ports = options.ports;
-    // The oldest releases lack the option.
-    this.#anyService = options.plane?.root === undefined ? "--services any " : "";
   }
 
   /**
@@ -132,9 +129,7 @@ export class Lab implements AsyncDisposable {
   /** Admits a workload in the namespace `shop`: a host with the agents' key, or a guest of `host`. */
   async admit(name: string, labels: string, host?: string): Promise<void> {
     const place = host === undefined ? `--key ${AGENT_KEY}` : `--host ${host}`;
-    await this.ringwall(
-      `workload admit ${name} ${this.#anyService}--namespace shop ${place} ${labels}`,
-    );
+    await this.ringwall(`workload admit ${name} ${this.plane.inShop.join(" ")} ${place} ${labels}`);
     this.#workloads.add(name);
   }
 

@@ -140,6 +140,11 @@ export class ControlPlane implements AsyncDisposable {
     return this.#options.hasRealHosts === true;
   }
 
+  /** The options that admit a workload to the namespace `shop`. The oldest releases lack `--services`. */
+  get inShop(): readonly string[] {
+    return [...(this.#root === undefined ? ["--services", "any"] : []), "--namespace", "shop"];
+  }
+
   /** Every process, running or not. */
   get all(): readonly ServiceProcess[] {
     return [...this.#processes.values()].flat();

@@ -44,7 +44,16 @@ mode: enforced
 /** Admits the workloads, commits the first rules and waits until every agent has them. */
 export async function settle(plane: ControlPlane): Promise<void> {
   for (const [id, role] of Object.entries(ROLES)) {
-    await plane.must(["workload", "admit", id, ...ADMITTED, "app=shop", `role=${role}`]);
+    await plane.must([
+      "workload",
+      "admit",
+      id,
+      ...plane.inShop,
+      "--key",
+      AGENT_KEY,
+      "app=shop",
+      `role=${role}`,
+    ]);
   }
   await plane.must(
     ["apply", "-f", "-", plane.hasRealHosts ? "--no-wait" : "--wait=60"],

@@ -260,7 +260,9 @@ describe("a quarantine", () => {
       await ok("pull", "--yes");
       expect(repo.git("status", "--porcelain")).toBe("");
       merge(DB, rulesetText("db", port));
-      expect(await author("apply", ...repo.options, "--prune")).toMatchObject({ code: 0 });
+      expect(await author("apply", ...repo.options, "--prune", "--no-wait")).toMatchObject({
+        code: 0,
+      });
       await ok("verify");
       expect(await quarantined()).toHaveLength(port === 1 ? 1 : 0);
     }

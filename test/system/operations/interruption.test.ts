@@ -57,23 +57,23 @@ async function interruptedAsking(subject: string, args: readonly string[]) {
   });
 }
 
-/** Interrupts `workload admit` while its request waits at a frozen registrar. */
-async function admitInterrupted(noticed: () => void) {
-  // Freeze the registrar as late as possible, when the CLI reads the rules. If it were
+/** Interrupts `token create` while its request waits at a frozen registrar. */
+async function createInterrupted(noticed: () => void) {
+  // Freeze the registrar as late as possible, when the CLI checks the environment. If it were
   // frozen longer, it would lose its partitions and could not answer until it regained them.
-  bus.nc.subscribe("rw.api.config.get-blob", {
+  bus.nc.subscribe("rw.api.config.tree", {
     max: 1,
     callback: () => plane.process("registrar").freeze(),
   });
   let child: ChildProcess | undefined;
-  const sent = bus.nc.subscribe("rw.api.workload.admit.*", {
+  const sent = bus.nc.subscribe("rw.api.token.create", {
     max: 1,
     callback: () => {
       child?.kill("SIGINT");
     },
   });
   const outcome = await plane.spawn(
-    ["--env", "prod", "workload", "admit", "late-1", "role=late"],
+    ["--env", "prod", "token", "create", "--id", "late-1"],
     "",
     (started) => {
       child = started;
@@ -130,16 +130,16 @@ describe("Ctrl-C", () => {
   });
 
   it("waits for the reply to a change that was already sent, and reports the result", async () => {
-    const { code, stdout } = await admitInterrupted(() => plane.process("registrar").thaw());
+    const { code, stdout } = await createInterrupted(() => plane.process("registrar").thaw());
     expect(code).toBe(0);
-    expect(stdout).toContain("admitted late-1");
+    expect(stdout).toMatch(/^rwj1/);
   });
 
   it("reports that a change was sent if no reply arrives", async () => {
-    const { code, stderr } = await admitInterrupted(() => undefined);
+    const { code, stderr } = await createInterrupted(() => undefined);
     plane.process("registrar").thaw();
     expect(code).toBe(130);
-    expect(stderr).toContain("workload.admit was sent but not answered");
+    expect(stderr).toContain("token.create was sent but not answered");
   });
 
   it("ends --wait, and says that the commit is stored", async () => {

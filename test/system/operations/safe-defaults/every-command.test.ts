@@ -11,7 +11,7 @@ import { ROOT } from "../../../support/plane/paths.ts";
 import { recordFlows } from "../../../support/plane/recorded-flows.ts";
 import { HARMLESS, type Hazard, RECOVERIES, ruleset, WRITERS } from "./commands.ts";
 
-it("lists every command of the program exactly once", async () => {
+it("lists every command of the program exactly once", { tags: "core" }, async () => {
   const sink = { write: () => true };
   const { signal: interrupted } = new AbortController();
   const context = { stdout: sink, stderr: sink, environment: {}, interrupted };

@@ -156,21 +156,18 @@ export const WRITERS: Readonly<Record<string, Writer>> = {
 
 /**
  * The commands that write only to a control plane in trouble, and refuse a healthy one. Each has the
- * test of its wait with an agent down.
+ * reason why the hazards cannot concern it.
  */
-export const RECOVERIES: Readonly<Record<string, { line: string; reason: string; test: string }>> =
-  {
-    "accept-state": {
-      line: "accept-state --expect-commits 0",
-      reason: `${NO_RULE} Until it has run, no commit is possible, and hosts keep their rules.`,
-      test: "test/system/operations/restore.test.ts",
-    },
-    "leases lift": {
-      line: "leases lift --reason gone",
-      reason: `${NO_RULE} It lets silent hosts expire, as each of them would alone.`,
-      test: "test/system/operations/default-wait.test.ts",
-    },
-  };
+export const RECOVERIES: Readonly<Record<string, { line: string; reason: string }>> = {
+  "accept-state": {
+    line: "accept-state --expect-commits 0",
+    reason: `${NO_RULE} A test of its own stops an agent of a restored control plane.`,
+  },
+  "leases lift": {
+    line: "leases lift --reason gone",
+    reason: `${NO_RULE} A host whose agent is down is among those that it declares gone.`,
+  },
+};
 
 /** The other commands, by the reason why they cannot change what a registered host enforces. */
 export const HARMLESS: Readonly<Record<string, readonly string[]>> = {

@@ -1,4 +1,3 @@
-import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { EXIT_CODES } from "@ringwall/cli";
 import { AgentState } from "@ringwall/wire";
@@ -6,8 +5,7 @@ import { describe, expect, it } from "vitest";
 import { allCommands, commandPath } from "../../../../packages/operator/cli/src/command-tree.ts";
 import { buildProgram } from "../../../../packages/operator/cli/src/program.ts";
 import { ControlPlane } from "../../../support/plane/control-plane.ts";
-import { ADMITTED } from "../../../support/plane/estate.ts";
-import { ROOT } from "../../../support/plane/paths.ts";
+import { ADMITTED, rules, settle, WORKLOADS } from "../../../support/plane/estate.ts";
 import { recordFlows } from "../../../support/plane/recorded-flows.ts";
 import { HARMLESS, type Hazard, RECOVERIES, ruleset, WRITERS } from "./commands.ts";
 
@@ -24,7 +22,6 @@ it("lists every command of the program exactly once", { tags: "core" }, async ()
     ...Object.values(HARMLESS).flat(),
   ];
   expect(listed.sort()).toEqual(runnable.map(commandPath).sort());
-  for (const { test } of Object.values(RECOVERIES)) expect(existsSync(join(ROOT, test))).toBe(true);
 });
 
 /** Starts a control plane with a prepared pair for each writer that the hazard can concern. */
@@ -134,6 +131,28 @@ describe("without flags, a command that writes", { timeout: 600_000 }, () => {
       EXIT_CODES.refused,
       () => /awaits confirmation|later commits have changed/,
     );
+  });
+
+  it("exits with 7 if it accepts a restored state that an enforced host lacks", async () => {
+    await using plane = await ControlPlane.start({ workloads: WORKLOADS });
+    const { nats } = plane;
+    await settle(plane);
+    await nats.kill();
+    const copy = await nats.backup();
+    await nats.restart();
+    await plane.answering();
+    await plane.must(["apply", "-", "--wait=120"], rules(5433));
+    await nats.kill();
+    await nats.restore(copy);
+    await nats.restart();
+    await plane.answering();
+    const listed = () => plane.must(["get", "workloads", "db-1"]);
+    await expect.poll(listed, { timeout: 120_000 }).toContain("HELD");
+    await plane.process("agent").kill();
+    expect(await plane.asTyped(["accept-state", "--expect-commits", "1"])).toMatchObject({
+      code: EXIT_CODES["not-converged"],
+      stderr: expect.stringContaining("db-1: "),
+    });
   });
 
   it("is refused by a healthy control plane if it is meant for a recovery", async () => {

@@ -10,12 +10,17 @@ interface Check {
   readonly found: string;
 }
 
-/** Returns the checks that did not pass, except those of the machine that runs the test. */
+/**
+ * Returns the checks that did not pass, except those of the machine that runs the test, and that of
+ * the file backend, which the test's agents have on purpose.
+ */
 async function findings(site: ThreeServers): Promise<Check[]> {
   const { stdout } = await site.ringwall(["doctor", "--json"]);
   const { checks }: { checks: Check[] } = JSON.parse(stdout);
   const first = checks.findIndex(({ subject }) => /^(nats-server|NATS)$/.test(subject));
-  return checks.slice(Math.max(0, first)).filter(({ verdict }) => verdict !== "ok");
+  return checks
+    .slice(Math.max(0, first))
+    .filter(({ subject, verdict }) => verdict !== "ok" && subject !== "not enforcing");
 }
 
 /** Waits until `doctor` fails no check, and has no doubt about the servers. */

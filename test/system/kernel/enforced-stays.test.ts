@@ -71,7 +71,16 @@ kernelSuite("an enforced host", () => {
   afterAll(() => lab?.[Symbol.asyncDispose]());
 
   const admit = (...labels: readonly string[]) =>
-    plane.must(["workload", "admit", "db-1", "--replace", ...ADMITTED, ...labels]);
+    plane.must([
+      "workload",
+      "admit",
+      "db-1",
+      "--replace",
+      "--override",
+      "test",
+      ...ADMITTED,
+      ...labels,
+    ]);
   const applyExample = () =>
     plane.must(["apply", "--repo", lab.file("example"), "--allow-destructive"]);
   const reach = () => lab.probe("stranger", "db-1", 5432, 700);

@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import { EXIT_CODES } from "@ringwall/cli";
 import { AgentState } from "@ringwall/wire";
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, onTestFinished } from "vitest";
 import { allCommands, commandPath } from "../../../../packages/operator/cli/src/command-tree.ts";
 import { buildProgram } from "../../../../packages/operator/cli/src/program.ts";
 import { ControlPlane } from "../../../support/plane/control-plane.ts";
@@ -30,6 +30,7 @@ async function start(hazard: Hazard, titles = Object.keys(WRITERS)) {
     ([title, { exempt }]) => titles.includes(title) && !exempt?.[hazard],
   );
   const plane = await ControlPlane.start({ workloads: writers.map((_, at) => `db-${at}`) });
+  onTestFinished(() => plane.close());
   const run = async (line: string, stdin?: string) =>
     JSON.parse(await plane.must([...line.split(" "), "--json"], stdin));
   const force = (line: string, stdin?: string) => run(`${line} --no-wait --override set-up`, stdin);
@@ -51,7 +52,7 @@ async function start(hazard: Hazard, titles = Object.keys(WRITERS)) {
     .poll(async () => (await plane.operator.statuses()).filter(isSynced), { timeout: 120_000 })
     .toHaveLength(writers.length);
   await plane.must(["apply", "-", "--wait"], ruleset({ web: "none", db: "none" }, 1));
-  return { plane, cases, force, [Symbol.asyncDispose]: () => plane.close() };
+  return { plane, cases, force };
 }
 
 /** Runs every case, and expects that each is refused with these words and writes nothing. */
@@ -80,7 +81,7 @@ async function expectRefusals(
 
 describe("without flags, a command that writes", { timeout: 600_000 }, () => {
   it("exits with 7 and names the enforced host whose agent is down", async () => {
-    await using walk = await start("agent down");
+    const walk = await start("agent down");
     const { plane, cases } = walk;
     await plane.process("agent").kill();
     const outcomes = await Promise.all(cases.map(({ args }) => plane.asTyped(args)));
@@ -93,7 +94,7 @@ describe("without flags, a command that writes", { timeout: 600_000 }, () => {
   });
 
   it("is refused if it cuts a recorded flow, and prints the command that goes ahead", async () => {
-    await using walk = await start("recorded flow");
+    const walk = await start("recorded flow");
     const { plane, cases } = walk;
     for (const { pair } of cases) await recordFlows(plane.bus, 1, false, pair.db, pair.webAddress);
     const named = ({ web, db }) => new RegExp(`${web}\\S* (called|→) ${db} .*5432/tcp`);
@@ -105,7 +106,7 @@ describe("without flags, a command that writes", { timeout: 600_000 }, () => {
   });
 
   it("is refused if it breaks a connection test", async () => {
-    await using walk = await start("failing test");
+    const walk = await start("failing test");
     const tests = walk.cases.map(
       ({ pair: { web, db } }) => `{ from: role=${web}, to: role=${db}, allowed: [5432/tcp] }`,
     );
@@ -119,7 +120,7 @@ describe("without flags, a command that writes", { timeout: 600_000 }, () => {
   });
 
   it("is refused if it would cancel a part of an automatic rollback", async () => {
-    await using walk = await start("waiting commit");
+    const walk = await start("waiting commit");
     const documents = walk.cases.flatMap(({ pair }) => [
       ruleset(pair, 5434),
       `{ kind: Inventory, name: ${pair.web}, workload: ${pair.web}, labels: { rack: r7 } }`,
@@ -190,7 +191,7 @@ describe("workload deregister", () => {
 });
 
 it("plan lists the flow guard's refusal, and a dry run previews the change before it fails", async () => {
-  await using walk = await start("recorded flow", ["apply --repo"]);
+  const walk = await start("recorded flow", ["apply --repo"]);
   const [{ pair, args }] = walk.cases;
   await recordFlows(walk.plane.bus, 1, false, pair.db, pair.webAddress);
   const planned = await walk.plane.must(["plan", "--repo", pair.folder, "--env", "prod"]);

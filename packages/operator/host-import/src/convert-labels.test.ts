@@ -56,8 +56,55 @@ describe("convertLabels", () => {
     ]);
   });
 
+  it("refuses the rarer spellings of a value", () => {
+    const { labels, findings } = convert(
+      { env: "Lab" },
+      { env: "lab" },
+      { env: "LAB" },
+      { env: "lab" },
+    );
+    expect(labels).toEqual({ h1: { env: "lab" }, h3: { env: "lab" } });
+    expect(findings).toMatchObject([
+      { path: "h0", rule: "label-collision", message: expect.stringContaining("differ in case") },
+      { path: "h2", rule: "label-collision", warning: false },
+    ]);
+  });
+
+  it.each([
+    ["#REF!", "error value"],
+    ["#DIV/0!", "error value"],
+    ["#N/A", "error value"],
+    ["#NAME?", "error value"],
+    ["#¡VALOR!", "error value"],
+    ["Err:502", "error value"],
+    ["#####", "error value"],
+    ["prod # checked", "comment"],
+    ["prod #checked", "comment"],
+    ["prod ; checked", "comment"],
+    ["!prod", '"!"'],
+    ["prod?", '"?"'],
+    ["(prod?)", '"?"'],
+    ["-1", '"-"'],
+    ["C++", '"+"'],
+    ["=B2", '"="'],
+    ["web, db", "a list"],
+  ])("refuses %s, which would say something else as a label", (text, cause) => {
+    const { labels, findings } = convert({ at: "web" }, { at: text });
+    expect(labels).toEqual({ h0: { at: "web" } });
+    expect(findings).toMatchObject([
+      { path: "h1", rule: "label-value", warning: false, message: expect.stringContaining(cause) },
+    ]);
+  });
+
+  it.each(["Rack #4", "#4", "50%", "$12", "R&D", "Acme Inc.", "/eu/web", "Malmö, Sweden", "✓"])(
+    "converts %s",
+    (text) => {
+      expect(convert({ at: text }).labels).toEqual({ h0: { at: toLabelValue(text) } });
+    },
+  );
+
   it.each<[string, Record<string, string>, Record<string, string>]>([
-    ["value", { team: "c" }, { team: "C++" }],
+    ["value", { team: "r-d" }, { team: "R&D" }],
     ["key", { "group/web-1": "true" }, { "group/Web 1": "true" }],
   ])("refuses a host whose converted %s would match another host's", (_what, valid, converted) => {
     const { labels, findings } = convert(valid, converted);

@@ -11,6 +11,7 @@ import {
   warningAt,
 } from "./hosts.ts";
 import { isPlaceholder, normalizeText, toLabelKey } from "./label-text.ts";
+import { isRuleTable } from "./rule-table.ts";
 
 /** Which columns to read. Columns that are not specified are recognized by their titles. */
 export interface CsvColumns {
@@ -150,6 +151,10 @@ function findHeader(file: string, lines: readonly string[], columns: CsvColumns)
     wide.find(({ titles, name }) => normalizeTitle(titles[name] ?? "") === "hostname") ??
     wide[0] ??
     candidates[0];
+  const isListOfHosts =
+    header !== undefined &&
+    (header.addresses.length > 0 || (columns.nameColumn ?? columns.addressColumns) !== undefined);
+  if (!isListOfHosts) refuseRuleTable(file, lines.slice(0, header?.line ?? HEADER_SEARCH_LINES));
   if (header === undefined) {
     const wanted = columns.nameColumn ?? "hostname, host, fqdn or name";
     throw new OperatorError("invalid", `${file}: found no header with a column ${wanted}`, {
@@ -159,6 +164,17 @@ function findHeader(file: string, lines: readonly string[], columns: CsvColumns)
   findColumn(file, header, header.titles[header.name] ?? "");
   const chosen = columns.addressColumns?.map((title) => findColumn(file, header, title));
   return { ...header, addresses: chosen ?? header.addresses };
+}
+
+function refuseRuleTable(file: string, lines: readonly string[]): void {
+  const at = lines.findIndex((line) =>
+    DELIMITERS.some((delimiter) => isRuleTable(parseTitles(line, delimiter).map(normalizeTitle))),
+  );
+  if (at < 0) return;
+  const problem = "these are the columns of firewall rules, and this command reads only hosts";
+  throw new OperatorError("invalid", `${file}:${at + 1}: ${problem}`, {
+    hint: "write the rules as rulesets; if each row is a host, name its column with --name-column",
+  });
 }
 
 function parseTitles(line: string, delimiter: string): readonly string[] {

@@ -22,6 +22,7 @@ const SYSTEM_FILES = [
   ...[
     "ringwall-agent.service",
     "ringwall-rules.service",
+    "ringwall-shutdown.service",
     "ringwall-hosts.path",
     "ringwall-hosts.service",
     "ringwall-containers.service",

@@ -16,6 +16,7 @@ export const ALERT_EVENTS = [
   "server-unhealthy",
   "quorum-lost",
   "backup-overdue",
+  "token-expiring",
 ] as const;
 
 export type AlertEvent = (typeof ALERT_EVENTS)[number];

@@ -58,6 +58,8 @@ export const CALLS = {
   "flow.summary": people(flow.SummarizeFlowsRequestSchema, flow.SummarizeFlowsResponseSchema),
   "flow.list": people(flow.ListFlowsRequestSchema, flow.ListFlowsResponseSchema),
   "flow.store": services(flow.StoreFlowsRequestSchema, flow.StoreFlowsResponseSchema),
+  "host.forget": services(config.ForgetHostRequestSchema, config.ForgetHostResponseSchema),
+  "host.recall": services(config.RecallHostRequestSchema, config.RecallHostResponseSchema),
   "lease.get": people(registry.GetLeasesRequestSchema, registry.GetLeasesResponseSchema),
   "lease.lift": people(registry.LiftFreezeRequestSchema, registry.LiftFreezeResponseSchema),
   "plane.held": services(rendering.HeldRequestSchema, rendering.HeldResponseSchema),

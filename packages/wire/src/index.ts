@@ -141,4 +141,5 @@ export {
   subjects,
 } from "./subjects.ts";
 export { isUnsupportedAgent, unsupportedServiceText } from "./supported-releases.ts";
+export { tokenState, usesOf } from "./token-uses.ts";
 export { field, varint } from "./varint.ts";

@@ -1,6 +1,6 @@
 /** The keys in `InventoryReport.attributes` with which the agent of a Kubernetes node describes itself. */
 export const NODE_ATTRIBUTE = {
-  /** `true` if the agent has a pod's token, with which it joins again after its node was removed. */
+  /** `true` if the agent joins again after it was removed: a node with its pod's token, or a disposable host. */
   rejoins: "rejoins",
   /** Where the agent gets its pods' addresses: `nri` or `registry`. */
   pods: "pods",

@@ -12,6 +12,7 @@ import {
   type JoinToken,
   parseJoinToken,
   readKnownServers,
+  readOrigin,
   readToken,
   withPendingKey,
   writeLogin,
@@ -39,6 +40,7 @@ export class Identity {
   readonly #names: Names;
   readonly #renewMs = RENEW_MS * (0.9 + Math.random() / 5);
   #key = "";
+  #isDisposable = false;
 
   constructor(names: Names, options: ServiceOptions<AgentOptions>) {
     const { keys, own, processEnvironment } = options;
@@ -61,6 +63,7 @@ export class Identity {
     for (;;) {
       await this.#awaitNodeToken(log, signal);
       await this.#join(workloads, log, signal);
+      this.#isDisposable = readOrigin(readToken(this.read().keys().token, 0)) !== undefined;
       const replaced = new AbortController();
       const check = async () => {
         if (await this.#hasNewInstallation()) replaced.abort();
@@ -122,9 +125,24 @@ export class Identity {
     return Boolean(RINGWALL_JOIN && RINGWALL_POD_TOKEN) && !this.#flags.natsCreds;
   }
 
-  /** Registers a removed node again. It keeps its key, so a revocation of that key still holds. */
+  /** True if this host has joined with a disposable token. Known from the first connection on. */
+  get isDisposable(): boolean {
+    return this.#isDisposable;
+  }
+
+  /**
+   * Registers a removed node or disposable host again. It keeps its key, so a revocation of that key
+   * still holds.
+   */
   async rejoin(workloads: readonly string[], log: BusLog, signal: AbortSignal): Promise<void> {
-    const { url, keys } = this.read();
+    const { url, keys, serversFile } = this.read();
+    if (this.#isDisposable) {
+      const login = keys();
+      const text = { url, prefix: this.#names.prefix, login };
+      const request = { text, workloads, serversFile, flags: this.#flags, log, signal };
+      await joinHost({ ...request, key: login.key, returns: true });
+      return;
+    }
     // An enforced node can always reach the agent's own URL, but perhaps not the token's.
     const text = { ...(await this.#readJoinToken()), url };
     const podToken = await this.#readPodToken();

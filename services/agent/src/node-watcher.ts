@@ -10,7 +10,7 @@ export interface NodeWatcherDeps {
   readonly rejoin: () => Promise<void>;
 }
 
-/** Reports changes of a Kubernetes node's attributes, and joins again when a gateway asks for it. */
+/** Reports changes of a Kubernetes node's attributes. Joins again when a gateway asks for it, also for a disposable host. */
 export class NodeWatcher {
   readonly #deps: NodeWatcherDeps;
   #reported = "";

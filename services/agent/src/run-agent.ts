@@ -58,7 +58,7 @@ import { createOwnAddressReader, readWorkloads } from "./workloads.ts";
  * unavailable.
  */
 const INVENTORY_MS = 10_000;
-/** A shutdown creates this file before it stops the network, and systemd stops the agent after the network. */
+/** A shutdown creates this file before it stops the network. The package's shutdown unit stops the agent in between. */
 const SHUTDOWN_FILE = "/run/nologin";
 
 /** Interval between checks of whether the host's key is due for rotation. */
@@ -251,7 +251,7 @@ export class AgentProcess {
     );
     void this.#renew(ids);
     this.#timers.push(setInterval(() => void this.#renew(ids), RENEWAL_MS));
-    if (isNode) for (const id of ids) this.#watchNode(id);
+    if (isNode || this.#identity.isDisposable) for (const id of ids) this.#watchNode(id);
   }
 
   /** Runs before the rules are loaded, so that the gate also holds pods if loading them fails. */
@@ -295,16 +295,16 @@ export class AgentProcess {
     await this.#inventory.refresh();
     try {
       await this.#identity.rejoin([workload], log, this.#shutdown.signal);
-      log.info({}, "this node has joined again");
+      log.info({}, "this host has joined again");
     } catch (error) {
       const reason = messageOf(error);
-      log.warn({ reason }, "this node was removed from the registry and cannot join again");
+      log.warn({ reason }, "this host was removed from the registry and cannot join again");
     }
   }
 
   #nodeAttributes(workload: string): Record<string, string> {
     const own = nodeAttributes({
-      canRejoin: this.#identity.canRejoin,
+      canRejoin: this.#identity.canRejoin || this.#identity.isDisposable,
       bootId: this.#bootId,
       guests: this.#guests,
       status: this.#runtime.get(workload)?.status,

@@ -1,4 +1,4 @@
-import { create } from "@bufbuild/protobuf";
+import { create, toBinary } from "@bufbuild/protobuf";
 import type { Effect, Message, Reducer, StepClock, StoredRecord } from "@ringwall/actor";
 import {
   type Journal,
@@ -14,6 +14,8 @@ import {
   type RegistryKey,
 } from "@ringwall/streams";
 import {
+  type ExpiringTokens,
+  ExpiringTokensSchema,
   type FollowedRoutes,
   type Inputs,
   InputsSchema,
@@ -159,7 +161,7 @@ export class Registrar implements Reducer {
       workloads,
       expire,
     });
-    this.#enrolment = new Enrolment(context, env.signers, list, uses);
+    this.#enrolment = new Enrolment(context, registry, env.signers, list, uses);
     this.#journals = [list.journal, workloads.journal, uses.journal];
   }
 
@@ -188,6 +190,7 @@ export class Registrar implements Reducer {
     readonly journalProblem: string;
     readonly leaseFreezes: LeaseFreeze[];
     readonly keylessWorkloads: KeylessWorkloads | undefined;
+    readonly expiringTokens: ExpiringTokens | undefined;
   } {
     const { monotonicMs, wallMs } = this.#moment;
     const keepsLeases = this.#slots.owned.has(LEASE_SLOT);
@@ -198,6 +201,7 @@ export class Registrar implements Reducer {
       missingPods: this.#missingPods(),
       leaseFreezes: keepsLeases ? this.#leases.report(monotonicMs, wallMs).frozen : [],
       keylessWorkloads: listKeylessWorkloads(this.#registry),
+      expiringTokens: this.#enrolment.expiringTokens,
       followedRoutes: keepsLeases
         ? summarizeRoutes(this.#registry.cluster, this.#followsCluster)
         : undefined,
@@ -236,7 +240,14 @@ export class Registrar implements Reducer {
   #start(): void {
     this.#metrics.begin();
     const notice = new OwnersNotice(this.#context.tasks, this.#context.names.clusterWatch);
+    const expiries = new OwnersNotice(this.#context.tasks, this.#context.names.expiringTokens);
     this.#context.tasks.every(UPKEEP_MS, () => {
+      if (this.#slots.owned.has(LEASE_SLOT)) {
+        const tokens = this.#enrolment.expiringTokens;
+        expiries.update(tokens !== undefined, () =>
+          toBinary(ExpiringTokensSchema, tokens ?? create(ExpiringTokensSchema)),
+        );
+      }
       // Gateways go by the notice's age, so one that ends is left to expire.
       if (this.#followsCluster) notice.write(new TextEncoder().encode("following"));
       this.#metrics.measure(this.#watches.size);

@@ -201,7 +201,7 @@ class Keeper implements ServiceReducer {
       () => recovery.timed,
     );
     this.#confirmWatch = timer;
-    const parts = { blobs, content, committer, held, head, recovery, timer };
+    const parts = { blobs, admission, fleet, content, committer, held, head, recovery, timer };
     this.#operations = keeperOperations(context, parts);
     this.#quarantineNotice = new QuarantineNoticeWriter(context);
     const backups = new BackupWatch(context);

@@ -1,9 +1,10 @@
 import { Operations } from "@ringwall/bus";
-import type { HeadTree } from "@ringwall/config-tree";
+import type { Admission, HeadTree } from "@ringwall/config-tree";
 import { getBlob, putBlob } from "./commits/blob-operations.ts";
 import type { BlobStore } from "./commits/blob-store.ts";
 import type { Committer } from "./commits/committer.ts";
 import type { RollbackTimer } from "./commits/confirm/rollback-timer.ts";
+import { forgetHost, recallHost } from "./commits/former-hosts.ts";
 import { hasOperatorRole, senderOf } from "./commits/permissions.ts";
 import { commitOnce } from "./commits/repeated-commit.ts";
 import type { Recovery } from "./commits/restore/recovery.ts";
@@ -11,6 +12,7 @@ import { acceptState } from "./commits/state-acceptance.ts";
 import { TreeReader } from "./commits/tree-reader.ts";
 import type { KeeperLogs } from "./context.ts";
 import { failureCounter } from "./failure-counter.ts";
+import type { Fleet } from "./fleet.ts";
 import type { HoldMonitor } from "./held/hold-monitor.ts";
 import { listAudit } from "./list-audit.ts";
 import type { ContentStore } from "./versions/content/content-store.ts";
@@ -24,6 +26,8 @@ const SUSPENDED = "a restore may have lost its confirmation, so it waits for `ri
 /** Dependencies of the operations, other than the logs. */
 interface OperationDeps {
   readonly blobs: BlobStore;
+  readonly admission: Admission;
+  readonly fleet: Fleet;
   readonly content: ContentStore;
   readonly committer: Committer;
   readonly held: HoldMonitor;
@@ -59,6 +63,13 @@ export function keeperOperations(context: KeeperLogs, deps: OperationDeps): Oper
   operations.add("config.get-blob", (request) => getBlob(names, request));
   operations.add("config.trace", (request) => traceCommit(context, request));
   operations.add("config.tree", (request) => trees.tree(request));
+  operations.add("host.forget", function* (request) {
+    return { documents: yield* forgetHost({ ...deps, context }, request) };
+  });
+  operations.add("host.recall", function* (request) {
+    yield* recallHost({ ...deps, context }, request);
+    return {};
+  });
   operations.add("policy.get", (request) => policies.get(request));
   operations.add("policy.history", (request) => listHistory(context, content, request));
   return operations;

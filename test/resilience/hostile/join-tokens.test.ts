@@ -101,7 +101,7 @@ describe("the holder of a join token", () => {
         const text = await token("--ids", "mine-*");
         const key = KeyPair.create("user");
         const signers = readSigners(plane.nats.keysOf("registrar"));
-        const made = signers.sign("join", key.publicKey, "join", Date.now());
+        const made = signers.sign("join", key.publicKey, { name: "join", nowMs: Date.now() });
         return ask({ ...text, login: { ...text.login, key, token: made } }, mine);
       },
     ],
@@ -159,7 +159,11 @@ describe("the holder of a join token", () => {
     const text = await token("--ids", "mine-*", "--expires", "1m");
     const key = KeyPair.create("user");
     const signers = readSigners(plane.nats.keysOf("registrar"));
-    const ended = signers.sign("join", key.publicKey, "join", Date.now(), Date.now() - 1000);
+    const ended = signers.sign("join", key.publicKey, {
+      name: "join",
+      nowMs: Date.now(),
+      endsMs: Date.now() - 1000,
+    });
     const login = { ...text.login, key, token: ended };
     await expect(joinHost({ text: { ...text, login }, ...mine })).rejects.toMatchObject({
       code: "denied",

@@ -47,7 +47,7 @@ function run(stateDir: string): {
 }
 
 async function joinWith(stateDir: string): Promise<void> {
-  const line = await plane.must(["token", "create", "--id", "host-1", "--labels", "role=web"]);
+  const line = await plane.must("token create --id host-1 --replace --labels role=web".split(" "));
   await plane.must(["agent", "join", "--workload", "host-1", "--state-dir", stateDir], line);
 }
 
@@ -61,7 +61,10 @@ async function age(stateDir: string): Promise<void> {
   const folder = join(stateDir, "keys");
   const login = keysIn(folder, "agents")();
   const signers = readSigners(plane.nats.keysOf("registrar"));
-  const token = signers.sign("agent", login.key.publicKey, "host-1", Date.now() - OLD_MS);
+  const token = signers.sign("agent", login.key.publicKey, {
+    name: "host-1",
+    nowMs: Date.now() - OLD_MS,
+  });
   await writeLogin(folder, "agents", { ...login, token }, plane.nats.url);
 }
 

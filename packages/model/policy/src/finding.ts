@@ -95,6 +95,8 @@ export type FindingRule =
   // Observed flows.
   | "flow-denied"
   | "flow-unknown"
+  // A label or mode that was changed outside a file.
+  | "live-edit"
   // A commit that awaits confirmation.
   | "rollback-keeps"
   // Needs the registry.

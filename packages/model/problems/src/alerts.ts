@@ -38,6 +38,7 @@ export const ALERTS: Readonly<Record<EventName, AlertType>> = {
   "store-nearly-full": { title: "Store nearly full", severity: "critical", subject: "store" },
   "certificate-expiring": { title: "Certificate expiring", severity: "warning" },
   "backup-overdue": { title: "Backup overdue", severity: "warning", subject: "backup" },
+  "token-expiring": { title: "Join token expiring", severity: "warning" },
   "route-empty": { title: "Route without endpoints", severity: "critical", listsIds: true },
   "route-panicking": {
     title: "Route lacks healthy endpoints",

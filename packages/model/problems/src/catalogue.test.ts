@@ -122,6 +122,7 @@ describe("what releases promise", () => {
       "alert",
       "waiting",
       "backup-overdue",
+      "token-expiring",
       "cluster-policy",
       "followed-route",
       "offline",

@@ -5,12 +5,14 @@ import { KUBERNETES_PROBLEMS } from "./table/kubernetes.ts";
 import { ROUTE_PROBLEMS } from "./table/routes.ts";
 import { SERVER_PROBLEMS } from "./table/servers.ts";
 import { SERVICE_PROBLEMS } from "./table/services.ts";
+import { TOKEN_PROBLEMS } from "./table/tokens.ts";
 import { WORKLOAD_PROBLEMS } from "./table/workloads.ts";
 
 const TABLE = {
   ...SERVER_PROBLEMS,
   ...SERVICE_PROBLEMS,
   ...BACKUP_PROBLEMS,
+  ...TOKEN_PROBLEMS,
   ...KUBERNETES_PROBLEMS,
   ...WORKLOAD_PROBLEMS,
   ...ROUTE_PROBLEMS,

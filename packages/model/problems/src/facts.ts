@@ -6,6 +6,7 @@ import type {
   RouteProblems,
   ServerReport,
   ServiceStatusResponse,
+  TokenRecord,
   WaitingCommit,
   WorkloadRecord,
   WorkloadStatus,
@@ -31,6 +32,7 @@ export interface Facts {
   /** The certificates and credentials that have expired, or soon will. */
   readonly expiries?: readonly NearExpiry[] | undefined;
   readonly overdueBackup?: OverdueBackup | undefined;
+  readonly expiringTokens?: readonly TokenRecord[] | undefined;
   /** Why the control plane is held. */
   readonly heldReason?: string | undefined;
   readonly waiting?: WaitingCommit | undefined;

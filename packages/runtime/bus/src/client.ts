@@ -14,7 +14,7 @@ export {
 } from "./connection/expiry.ts";
 export { startFailover } from "./connection/failover.ts";
 export type { Outage } from "./connection/failover-policy.ts";
-export { joinHost } from "./connection/join.ts";
+export { type JoinOptions, joinHost } from "./connection/join.ts";
 export { connectAsSystem } from "./connection/system-login.ts";
 export { BusError, isDenied, isStreamNotFound } from "./errors.ts";
 export { BALLAST_PART_BYTES, fetchBallast } from "./reserve/ballast.ts";

@@ -5,7 +5,7 @@
  * service that knows no scopes reads the template literally, and so refuses the commit instead of
  * ignoring the scope.
  */
-import type { Claims } from "./token.ts";
+import { type Claims, tagValues } from "./token.ts";
 
 /** What an author's credentials are limited to. */
 export interface AuthorScope {
@@ -30,12 +30,10 @@ export function scopeTags({ selector, namespaces }: AuthorScope): string[] {
 }
 
 /** Returns the scope in a user JWT, if it has one. */
-export function readScope({ nats: { tags } }: Claims): AuthorScope | undefined {
-  const all: readonly string[] = Array.isArray(tags) ? tags.map(String) : [];
-  const valuesOf = (prefix: string): string[] =>
-    all.filter((tag) => tag.startsWith(prefix)).map((tag) => tag.slice(prefix.length));
-  const [selector] = valuesOf("scope:");
-  return selector === undefined ? undefined : { selector, namespaces: valuesOf("namespace:") };
+export function readScope(claims: Claims): AuthorScope | undefined {
+  const [selector] = tagValues(claims, "scope");
+  const namespaces = tagValues(claims, "namespace");
+  return selector === undefined ? undefined : { selector, namespaces };
 }
 
 /** Fills the template in a role's permissions. Only for a sender whose scope will be checked. */

@@ -27,6 +27,7 @@ export {
 } from "./context.ts";
 export { type Credentials, formatCredentials, logIn, parseCredentials } from "./credentials.ts";
 export { DEFAULT_NATS_URL } from "./default-url.ts";
+export { originTags, readOrigin } from "./disposable.ts";
 export { KeysError, type KeysErrorCode } from "./errors.ts";
 export {
   ACCOUNTS_FILE,

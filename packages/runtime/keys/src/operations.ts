@@ -101,6 +101,8 @@ export const OPERATIONS = {
 
   "agent.join": row("internal", "registrar", "write", "audited"),
   "flow.store": row("internal", "flow-keeper", "write", "optional", "partitioned"),
+  "host.forget": row("internal", "version-keeper", "write"),
+  "host.recall": row("internal", "version-keeper", "write"),
   "plane.held": row("internal", "version-keeper", "read"),
   "pod.review": row("internal", "registrar", "read"),
   "version.claim": row("internal", "version-keeper", "write", "partitioned"),

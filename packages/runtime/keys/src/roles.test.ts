@@ -23,11 +23,11 @@ it("each role's NATS permissions change only on purpose", () => {
       "monitor": "d5fdef39fc10",
       "observer": "a55bfabbfe95",
       "operator": "8d9d2c5a40b0",
-      "registrar": "5fbda1962e69",
+      "registrar": "2dab87b358e1",
       "relay": "a4d15db4c7a7",
       "renderer": "7166ba76ee6f",
       "scoped-author": "946248c707d1",
-      "version-keeper": "792651a21b2f",
+      "version-keeper": "7e6c38029576",
       "viewer": "b80e3654c69a",
     }
   `);

@@ -75,6 +75,7 @@ export function roles(prefix: string) {
         `$KV.${prefix}-REGISTRY.>`,
         `$KV.${prefix}-TOKENS.>`,
         ...internal("workload.presence.*", "workload.enrol.*", "instance.registrar.*"),
+        ...internal("host.forget", "host.recall"),
         // For its Kubernetes adapter.
         ...calls("workload.list"),
         ...internal("workload.report.*", "workload.deregister.*", "pod.review"),
@@ -117,7 +118,7 @@ export function roles(prefix: string) {
       ],
       [
         ...calls("config.*", "policy.*", "audit.*"),
-        ...internal("version.claim.*", "plane.held", "instance.version-keeper.*"),
+        ...internal("version.claim.*", "host.*", "plane.held", "instance.version-keeper.*"),
       ],
     ),
     "agent-gateway": service(

@@ -54,7 +54,8 @@ describe("a registrar whose keys were rotated", () => {
   it("signs hosts with the new key without a restart", async () => {
     const signers = readSigners(join(directory, "registrar"));
     const host = KeyPair.create("user").publicKey;
-    const issuer = () => readToken(signers.sign("agent", host, "web-1", OPTIONS.nowMs), 0).iss;
+    const issuer = () =>
+      readToken(signers.sign("agent", host, { name: "web-1", nowMs: OPTIONS.nowMs }), 0).iss;
     const former = issuer();
     await writeKeys(directory, withRotatedKey(root, "rw", "agent", false), OPTIONS);
     await initKeys(directory, OPTIONS);

@@ -1,10 +1,11 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { userToken } from "./account.ts";
+import { type UserOptions, userToken } from "./account.ts";
 import { KeysError } from "./errors.ts";
 import { KeyPair } from "./nkey.ts";
 import { type Plane, signerOf } from "./root.ts";
 import { writeSecret } from "./secret-file.ts";
+import { type Claims, readToken } from "./token.ts";
 
 const FILE = "signers.json";
 
@@ -14,6 +15,8 @@ export type SignedRole = "agent" | "join";
 interface Signers {
   readonly account: string;
   readonly keys: Readonly<Record<SignedRole, KeyPair>>;
+  /** The public keys of all signers of hosts that the account accepts. */
+  readonly hostIssuers: readonly string[];
 }
 
 /**
@@ -28,10 +31,21 @@ export class AgentSigners {
   }
 
   /** Issues a JWT for the public key `key`. The private key stays with its holder. */
-  sign(role: SignedRole, key: string, name: string, nowMs: number, endsMs?: number): string {
+  sign(role: SignedRole, key: string, parts: Omit<UserOptions, "key">): string {
     const { account, keys } = this.#read();
-    const parts = { name, nowMs, ...(endsMs === undefined ? {} : { endsMs }) };
     return userToken(account, keys[role], key, parts);
+  }
+
+  /** Returns the claims of a host's JWT, or undefined unless a current or former signer has issued it. */
+  verifyHost(token: string, nowMs: number): Claims | undefined {
+    try {
+      const claims = readToken(token, nowMs);
+      const { keys, hostIssuers } = this.#read();
+      return [keys.agent.publicKey, ...hostIssuers].includes(claims.iss) ? claims : undefined;
+    } catch (error) {
+      if (error instanceof KeysError) return undefined;
+      throw error;
+    }
   }
 }
 
@@ -41,6 +55,7 @@ export async function writeSigners(folder: string, { agents }: Plane): Promise<v
     account: agents.key.publicKey,
     agent: signerOf(agents, "agent").seed,
     join: signerOf(agents, "join").seed,
+    hostIssuers: agents.signers.flatMap(({ role, key }) => (role === "agent" ? key.publicKey : [])),
   };
   await writeSecret(join(folder, FILE), `${JSON.stringify(stored, null, 2)}\n`);
 }
@@ -65,9 +80,10 @@ export function readSigners(folder: string): AgentSigners {
 /** Returns undefined on any error. The error is dropped because it may quote a secret. */
 function readFile(file: string): Signers | undefined {
   try {
-    const { account, agent, join: token } = JSON.parse(readFileSync(file, "utf8"));
+    const stored = JSON.parse(readFileSync(file, "utf8"));
+    const { account, agent, join: token, hostIssuers = [] } = stored;
     const keys = { agent: KeyPair.fromSeed(String(agent)), join: KeyPair.fromSeed(String(token)) };
-    return { account: String(account), keys };
+    return { account: String(account), keys, hostIssuers: Array.from(hostIssuers, String) };
   } catch {
     return undefined;
   }

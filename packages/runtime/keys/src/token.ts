@@ -82,6 +82,12 @@ export function readUnverifiedClaims(token: string): Claims | undefined {
   }
 }
 
+/** Returns the values of a user JWT's tags that have the form `name:value`. */
+export function tagValues({ nats: { tags } }: Claims, name: string): string[] {
+  const all: readonly string[] = Array.isArray(tags) ? tags.map(String) : [];
+  return all.filter((tag) => tag.startsWith(`${name}:`)).map((tag) => tag.slice(name.length + 1));
+}
+
 function parse(payload: string): Claims {
   const value = Object(json(payload));
   const { sub, iss, iat, exp, name = "", nats } = value;

@@ -63,6 +63,8 @@ export function names(prefix: string = DEFAULT_PREFIX) {
     owner: (key: string) => `${bucket("OWNERS")}.${key}`,
     /** Subject of the OWNERS key under which the registrar reports a mass expiry freeze. */
     leaseFreeze: `${bucket("OWNERS")}.lease-freeze`,
+    /** The registrar's list of the join tokens that expire soon. */
+    expiringTokens: `${bucket("OWNERS")}.expiring-tokens`,
     /** Subject of the OWNERS key under which a renderer reports the routes that are empty or panic. */
     routeProblems: `${bucket("OWNERS")}.route-problems`,
     /** Subject of the OWNERS key that a registrar refreshes while it follows a cluster's pods. */

@@ -365,9 +365,12 @@ export class AgentInbox {
         session.presence.recordShutdown(moment.monotonicMs - patienceMs - 1);
         status.setState(AgentState.OFFLINE, "stopped");
         // A later renewal would make the host count as heard again.
-        if (session.presence.isServing && session.presence.takeActivity()) {
-          const stopped = [session.agent.workload];
-          const shuttingDown = body.value.isShutdown ? stopped : [];
+        if (
+          (session.presence.isServing || body.value.isShutdown) &&
+          session.presence.takeActivity()
+        ) {
+          const stopped = session.presence.isServing ? [session.agent.workload] : [];
+          const shuttingDown = body.value.isShutdown ? [session.agent.workload] : [];
           publishLeases(context, [session], { stopped, shuttingDown });
         }
         this.#dispatchForGuests(session, body);

@@ -14,6 +14,8 @@ const LEASES_PER_BATCH = 2500;
 /** Interval at which blocked sessions are re-evaluated. */
 const RECHECK_INTERVAL_MS = 1000;
 const LEASE_RENEWAL_MS = 1000;
+/** Without any heartbeat, an empty batch tells the registrars at this interval that agents could be heard. */
+const IDLE_BATCH_MS = 10_000;
 /** The largest value of LeaseBatch.stalled_ms. */
 const MAX_STALLED_MS = 2 ** 32 - 1;
 const CLEANUP_INTERVAL_MS = 10 * 60_000;
@@ -46,6 +48,7 @@ export class LivenessMonitor {
   #sweptMs = 0;
   /** The monotonic and the running time of the last renewal. */
   #renewed = { nowMs: 0, runningMs: 0 };
+  #publishedMs = 0;
 
   constructor(context: GatewayContext, logs: Logs, sessions: Sessions, withdrawal: Withdrawal) {
     this.#withdrawal = withdrawal;
@@ -63,6 +66,7 @@ export class LivenessMonitor {
     const nowMs = moment().monotonicMs;
     const sweepMs = Math.ceil(heartbeatMs / SWEEP_GROUPS);
     this.#sweptMs = nowMs;
+    this.#publishedMs = nowMs;
     this.#renewed = { nowMs, runningMs: stalls.runningMs(nowMs) };
     stalls.tick(nowMs);
     tasks.every(STALL_TICK_MS, () => stalls.tick(moment().monotonicMs));
@@ -113,7 +117,10 @@ export class LivenessMonitor {
   #renewLeases(): void {
     const heard = this.#sessions.table.sessions.filter(({ presence }) => presence.takeActivity());
     let stalledMs = this.#takeStalledMs();
-    for (let at = 0; at < heard.length || stalledMs > 0; at += LEASES_PER_BATCH) {
+    const { nowMs } = this.#renewed;
+    if (heard.length === 0 && stalledMs === 0 && nowMs - this.#publishedMs < IDLE_BATCH_MS) return;
+    this.#publishedMs = nowMs;
+    for (let at = 0; at === 0 || at < heard.length; at += LEASES_PER_BATCH) {
       publishLeases(this.#context, heard.slice(at, at + LEASES_PER_BATCH), { stalledMs });
       stalledMs = 0;
     }

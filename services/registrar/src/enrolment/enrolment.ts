@@ -1,11 +1,13 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import { attempt, EffectFailed, parallel, type Task } from "@ringwall/actor";
 import { callService, Operations } from "@ringwall/bus";
-import type { AgentSigners } from "@ringwall/keys";
+import { type AgentSigners, originTags } from "@ringwall/keys";
 import { partitionOf } from "@ringwall/streams";
 import {
   type CreateTokenRequest,
   type CreateTokenResponseSchema,
+  type EnrolWorkloadResponse,
+  type ExpiringTokens,
   type JoinRequest,
   JoinRequestSchema,
   type JoinResponseSchema,
@@ -17,9 +19,13 @@ import {
 } from "@ringwall/wire";
 import type { RegistrarContext } from "../context.ts";
 import { READ_QUEUE } from "../reads/read-operations.ts";
+import type { Registry } from "../registry/registry.ts";
 import { stampList } from "../reports/service-list.ts";
 import type { RevocationList } from "../revocations/revocation-list.ts";
 import type { TokenUses } from "../revocations/token-uses.ts";
+import { findExpiringTokens } from "./expiring-tokens.ts";
+import { forgetHost, recallHost } from "./forget-host.ts";
+import { checkOriginToken, proveOrigin } from "./returning-hosts.ts";
 import { serviceListOfToken, validateToken } from "./token-check.ts";
 import {
   checkJoiningPod,
@@ -27,6 +33,7 @@ import {
   checkJoinToken,
   type JoinRefusal,
   listsExactId,
+  withUse,
 } from "./token-rules.ts";
 import { TokenStore } from "./token-store.ts";
 
@@ -42,11 +49,19 @@ interface Authorization {
   readonly token?: TokenRecord | undefined;
   readonly fault?: JoinRefusal | undefined;
   readonly node?: NodeReport | undefined;
+  /** Set for a disposable host that returns: the key with which it first joined. */
+  readonly machine?: string;
 }
+
+/** What the partitions' owners have answered. The record is that of the first workload. */
+type Enrolled = Partial<Pick<EnrolWorkloadResponse, "revision" | "disposable">> & {
+  readonly error?: JoinRefusal | undefined;
+};
 
 /** Creates and revokes join tokens, and enrols the hosts that present one. */
 export class Enrolment {
   readonly #context: RegistrarContext;
+  readonly #registry: Registry;
   readonly #signers: AgentSigners | undefined;
   readonly #tokens: TokenStore;
   readonly #revoked: RevocationList;
@@ -54,11 +69,13 @@ export class Enrolment {
   /** Without `signers`, this registrar cannot enrol hosts. */
   constructor(
     context: RegistrarContext,
+    registry: Registry,
     signers: AgentSigners | undefined,
     revoked: RevocationList,
     uses: TokenUses,
   ) {
     this.#context = context;
+    this.#registry = registry;
     this.#signers = signers;
     this.#tokens = new TokenStore(context, revoked, uses);
     this.#revoked = revoked;
@@ -83,6 +100,10 @@ export class Enrolment {
     return this.#tokens.isNodeNamespace(namespace);
   }
 
+  get expiringTokens(): ExpiringTokens | undefined {
+    return findExpiringTokens(this.#tokens.all, this.#context.moment().wallMs);
+  }
+
   *#create({
     token,
   }: CreateTokenRequest): Task<MessageInitShape<typeof CreateTokenResponseSchema>> {
@@ -100,12 +121,13 @@ export class Enrolment {
       allowedServices,
       createdUnixMs: BigInt(nowMs),
       usedBy: [],
+      earlierUses: 0,
       revoked: false,
     };
     yield* this.#tokens.change(token.key, () => made);
-    const ends = Number(token.expiresUnixMs);
+    const endsMs = Number(token.expiresUnixMs);
     return {
-      credential: this.#signers.sign("join", token.key, "join", nowMs, ends),
+      credential: this.#signers.sign("join", token.key, { name: "join", nowMs, endsMs }),
       allowedServices,
     };
   }
@@ -145,13 +167,40 @@ export class Enrolment {
     if (unsigned !== undefined) return { error: unsigned };
     if (this.#signers === undefined) return { error: NO_SIGNERS };
     if (this.#usesRevokedKey(request)) return { error: KEY_REVOKED };
-    const authorization: Authorization = request.renews
-      ? {}
-      : yield* this.#useToken(request, nowMs);
-    const refused = authorization.fault ?? (yield* this.#enrol(authorization, request));
-    if (refused !== undefined) return { error: refused };
-    const name = request.workloads[0] ?? "";
-    return { credential: this.#signers.sign("agent", request.key, name, nowMs) };
+    const { error, disposable } =
+      request.credential === ""
+        ? yield* this.#admitWithToken(request, nowMs)
+        : yield* this.#readmit(this.#signers, request, nowMs);
+    if (error !== undefined) return { error };
+    const tags = disposable && { tags: originTags(disposable) };
+    const parts = { name: request.workloads[0] ?? "", nowMs, ...tags };
+    return { credential: this.#signers.sign("agent", request.key, parts) };
+  }
+
+  *#admitWithToken(request: JoinRequest, nowMs: number): Task<Enrolled> {
+    const authorization = request.renews ? {} : yield* this.#useToken(request, nowMs);
+    const { fault }: Authorization = authorization;
+    return fault === undefined ? yield* this.#enrol(authorization, request) : { error: fault };
+  }
+
+  /** Registers a removed disposable host again, after its labels and mode are back. */
+  *#readmit(signers: AgentSigners, request: JoinRequest, nowMs: number): Task<Enrolled> {
+    const origin = proveOrigin(signers, request, nowMs);
+    if ("code" in origin) return { error: origin };
+    const { machine } = origin;
+    const token = yield* this.#tokens.get(origin.token);
+    const fault = checkOriginToken(token);
+    if (fault !== undefined) return { error: fault };
+    const trial = yield* this.#enrol({ token, machine }, request, true);
+    if (trial.error !== undefined || trial.revision !== 0n) return trial;
+    const [id = ""] = request.workloads;
+    const error = yield* recallHost(this.#context, id, machine);
+    if (error !== undefined) return { error: { ...error, code: "unavailable" } };
+    const enrolled = yield* this.#enrol({ token, machine }, request);
+    // Another machine has taken the id in between.
+    if (enrolled.error?.code === "id-taken")
+      yield* forgetHost(this.#context, this.#registry, id, { machine });
+    return enrolled;
   }
 
   /**
@@ -170,17 +219,24 @@ export class Enrolment {
    */
   *#useToken(request: JoinRequest, nowMs: number): Task<Authorization> {
     let token: TokenRecord | undefined;
-    let fault: JoinRefusal | undefined;
+    let fault = yield* this.#findTakenId(request, nowMs);
+    if (fault !== undefined) return { fault };
     yield* this.#tokens.change(request.token, (stored) => {
       token = stored;
       fault = checkJoinToken(stored, request, nowMs);
       const isCounted = stored?.serviceAccount === "" && !stored.usedBy.includes(request.key);
-      return fault === undefined && isCounted
-        ? { ...stored, usedBy: [...stored.usedBy, request.key] }
-        : undefined;
+      return fault === undefined && isCounted ? withUse(stored, request.key) : undefined;
     });
     if (fault !== undefined || !token?.serviceAccount) return { token, fault };
     return { token, ...(yield* this.#review(token, request)) };
+  }
+
+  /** A join that is refused for its id must not cost the token a use. */
+  *#findTakenId(request: JoinRequest, nowMs: number): Task<JoinRefusal | undefined> {
+    if (request.workloads.every((id) => this.#registry.get(id) === undefined)) return undefined;
+    const token = yield* this.#tokens.get(request.token);
+    if (token?.serviceAccount !== "" || checkJoinToken(token, request, nowMs)) return undefined;
+    return (yield* this.#enrol({ token }, request, true)).error;
   }
 
   /** Asks Kubernetes to authenticate the requesting pod. Fails closed if there is no response. */
@@ -203,25 +259,35 @@ export class Enrolment {
   /**
    * Asks each workload's partition owner to add the key to its record. No `token` means a renewal.
    */
-  *#enrol({ token, node }: Authorization, request: JoinRequest): Task<JoinRefusal | undefined> {
+  *#enrol(authorization: Authorization, request: JoinRequest, dryRun = false): Task<Enrolled> {
     const { tasks, names } = this.#context;
     const { key, workloads } = request;
-    const errors = yield* parallel(tasks, workloads, ENROL_CONCURRENCY, function* (id) {
-      const terms = token === undefined ? { renews: request.token } : termsOf(token, id, node);
+    const answers = yield* parallel(tasks, workloads, ENROL_CONCURRENCY, (id) => {
+      const terms = termsOf(authorization, id, key) ?? { renews: request.token };
       const place = { partition: partitionOf(id) };
-      const { error } = yield* callService(names, "workload.enrol", { id, key, ...terms }, place);
-      return error;
+      return callService(names, "workload.enrol", { id, key, dryRun, ...terms }, place);
     });
-    return errors.find((error) => error !== undefined);
+    return answers.find(({ error }) => error !== undefined) ?? answers[0] ?? {};
   }
 }
 
-function termsOf(token: TokenRecord, id: string, node: NodeReport | undefined) {
-  const { namespace, labels, subnets, allowedServices } = token;
+function termsOf({ token, node, machine }: Authorization, id: string, key: string) {
+  if (token === undefined) return undefined;
+  const { namespace, labels, subnets, allowedServices, replaces } = token;
   // Kubernetes has verified the node's identity, so it counts as exact even if a pattern matched.
   const vouched = token.serviceAccount !== "";
-  const exact = vouched || listsExactId(token, id);
-  return { namespace, labels, subnets, allowedServices, exact, vouched, ...(node && { node }) };
+  return {
+    namespace,
+    labels,
+    subnets,
+    allowedServices,
+    exact: vouched || listsExactId(token, id),
+    vouched,
+    replaces,
+    returns: machine !== undefined,
+    ...(token.disposable && { disposable: { token: token.key, machine: machine ?? key } }),
+    ...(node && { node }),
+  };
 }
 
 const KEY_REVOKED: JoinRefusal = {

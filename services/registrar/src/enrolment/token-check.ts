@@ -33,6 +33,9 @@ export function validateToken(token: TokenRecord, wallMs: number): string[] {
     ...validateLabels(token.labels),
     ...validateServiceList(token.allowedServices),
     ...(isForPods ? [] : validateListPresent(token)),
+    ...(token.replaces && ids.some((id) => id.includes("*"))
+      ? ["--replace needs exact ids, and no pattern"]
+      : []),
     ...validateCount("ids", ids.length, TOKEN_LIMITS.ids),
     ...(isForPods ? validatePodToken(token) : validateCount("uses", uses, TOKEN_LIMITS.uses)),
     ...(badId === undefined
@@ -62,8 +65,10 @@ function validateListPresent({ namespace, allowedServices }: TokenRecord): strin
   ];
 }
 
-function validatePodToken({ namespace, serviceAccount, uses }: TokenRecord): string[] {
+function validatePodToken(token: TokenRecord): string[] {
+  const { namespace, serviceAccount, uses } = token;
   return [
+    ...(token.disposable ? ["nodes are not disposable, because their cluster removes them"] : []),
     ...(SERVICE_ACCOUNT.test(serviceAccount)
       ? []
       : [`service account "${serviceAccount.slice(0, 80)}" must be <namespace>/<name>`]),

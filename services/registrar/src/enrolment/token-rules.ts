@@ -1,12 +1,21 @@
 import { isSignedBy } from "@ringwall/keys";
 import { nodeWorkloadId } from "@ringwall/kubernetes";
-import type { JoinRequest, ReviewPodResponse, SignedJoin, TokenRecord } from "@ringwall/wire";
+import {
+  type JoinRequest,
+  type ReviewPodResponse,
+  type SignedJoin,
+  type TokenRecord,
+  usesOf,
+} from "@ringwall/wire";
 
 /** Why a join request was refused, and how to fix it. */
 export interface JoinRefusal {
   readonly code: string;
   readonly message: string;
 }
+
+/** A disposable token lists this many keys, so that a host which repeats its request counts once. */
+const DISPOSABLE_USES_KEPT = 256;
 
 /** Maximum clock skew between a joining host and this service. */
 const SKEW_MS = 10 * 60_000;
@@ -48,13 +57,15 @@ export function checkJoinToken(
     return { code: "token-expired", message: `the join token expired at ${when}; ${again}` };
   }
   const isCounted = token.serviceAccount === "" && !token.usedBy.includes(key);
-  if (isCounted && token.usedBy.length >= token.uses) {
+  if (isCounted && usesOf(token) >= token.uses) {
     const uses = `${token.uses} ${token.uses === 1 ? "host" : "hosts"}`;
     return {
       code: "token-used-up",
       message: `the join token was already used by ${uses}; ${again}`,
     };
   }
+  if (token.disposable && workloads.length > 1)
+    return { code: "denied", message: "a disposable host joins for one workload only" };
   const foreign = workloads.find((id) => !allowsId(token, id));
   return foreign === undefined
     ? undefined
@@ -62,6 +73,13 @@ export function checkJoinToken(
         code: "denied",
         message: `the join token is for ${token.ids.join(", ")}, not for ${foreign.slice(0, 80)}`,
       };
+}
+
+/** Returns the token after one more host has used it. */
+export function withUse(token: TokenRecord, key: string): TokenRecord {
+  const usedBy = [...token.usedBy, key];
+  const dropped = token.disposable ? Math.max(0, usedBy.length - DISPOSABLE_USES_KEPT) : 0;
+  return { ...token, usedBy: usedBy.slice(dropped), earlierUses: token.earlierUses + dropped };
 }
 
 /**

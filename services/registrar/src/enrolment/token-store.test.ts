@@ -17,10 +17,10 @@ it("TokenUses still knows a use after a clock that was days ahead is corrected",
   uses.record({ ...restored, usedBy: ["host"] });
   wallMs = 7 * DAY_MS;
   uses.sweep();
-  expect(uses.usedBy(restored)).toEqual(["host"]);
+  expect(uses.of(restored).usedBy).toEqual(["host"]);
   wallMs = 32 * DAY_MS;
   uses.sweep();
-  expect(uses.usedBy(restored)).toEqual([]);
+  expect(uses.of(restored).usedBy).toEqual([]);
 });
 
 it("TokenStore forgets a token 30 days after it expired, as the stream does", () => {

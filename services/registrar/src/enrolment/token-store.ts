@@ -1,13 +1,16 @@
 import { toBinary } from "@bufbuild/protobuf";
 import { attempt, EffectFailed, readLast, type StoredRecord, type Task } from "@ringwall/actor";
 import { append, HEADER, readToken } from "@ringwall/streams";
-import { type TokenRecord, TokenRecordSchema } from "@ringwall/wire";
+import { type TokenRecord, TokenRecordSchema, usesOf } from "@ringwall/wire";
 import type { RegistrarContext } from "../context.ts";
 import type { RevocationList } from "../revocations/revocation-list.ts";
 import type { TokenUses } from "../revocations/token-uses.ts";
 
 /** How long an expired token stays listed. */
 const RETENTION_MS = 30 * 24 * 3600 * 1000;
+
+/** How long the hosts of an expired disposable token can return. */
+const DISPOSABLE_RETENTION_MS = 365 * 24 * 3600 * 1000;
 
 const SWEEP_INTERVAL_MS = 3600 * 1000;
 
@@ -50,8 +53,10 @@ export class TokenStore {
   #sweep(): void {
     this.#uses.sweep();
     const oldestMs = this.#context.moment().wallMs - RETENTION_MS;
-    for (const [key, { expiresUnixMs }] of this.#known) {
-      if (expiresUnixMs < oldestMs) this.#known.delete(key);
+    for (const [key, { expiresUnixMs, disposable }] of this.#known) {
+      // A disposable token stays listed, so that it can be revoked while its hosts can return.
+      const extraMs = disposable ? DISPOSABLE_RETENTION_MS - RETENTION_MS : 0;
+      if (expiresUnixMs < oldestMs - extraMs) this.#known.delete(key);
     }
   }
 
@@ -78,8 +83,8 @@ export class TokenStore {
       this.#known.set(key, token);
       this.#uses.record(token);
       if (token.revoked) this.#revoked.addToken(key);
-      const { revoked, usedBy } = this.#withJournals(token);
-      if (revoked !== token.revoked || usedBy.length > token.usedBy.length) {
+      const whole = this.#withJournals(token);
+      if (whole.revoked !== token.revoked || usesOf(whole) > usesOf(token)) {
         // A restore has brought back an older token. If this write fails, `#read` still corrects it.
         this.#context.tasks.start(attempt(this.change(key, (current) => current)));
       }
@@ -93,7 +98,12 @@ export class TokenStore {
 
   #withJournals(token: TokenRecord): TokenRecord {
     const revoked = token.revoked || this.#revoked.hasToken(token.key);
-    return { ...token, revoked, usedBy: this.#uses.usedBy(token) };
+    return { ...token, revoked, ...this.#uses.of(token) };
+  }
+
+  /** Reads a token from the stream's leader. Throws EffectFailed. */
+  *get(key: string): Task<TokenRecord | undefined> {
+    return this.#read(yield* readLast("TOKENS", this.#context.names.token(key)));
   }
 
   /**
@@ -111,7 +121,8 @@ export class TokenStore {
       const stored = yield* readLast("TOKENS", subject);
       const next = change(this.#read(stored));
       if (next === undefined) return;
-      const ttlMs = Number(next.expiresUnixMs) + RETENTION_MS - moment().wallMs;
+      const keptMs = next.disposable ? DISPOSABLE_RETENTION_MS : RETENTION_MS;
+      const ttlMs = Number(next.expiresUnixMs) + keptMs - moment().wallMs;
       try {
         yield* append({
           stream: "TOKENS",

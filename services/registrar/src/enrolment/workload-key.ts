@@ -10,6 +10,8 @@ import {
 import { hasAdmittedGuests, isPod, type WriteContext } from "../guests/guest-rules.ts";
 import {
   enforcedFlag,
+  leaseOf,
+  type Refusal,
   refused,
   restrictToNamespace,
   sortedMap,
@@ -27,9 +29,8 @@ export const RETIRED_KEPT = 4;
 export const REVOKED_KEPT = 2 * (2 + RETIRED_KEPT);
 
 /**
- * Returns the workload's record after enrolling a key. Taking over an existing id requires a token
- * for exactly that id, or a node verified by Kubernetes whose record is in the token's namespace.
- * The workload keeps its mode and history.
+ * Returns the workload's record after enrolling a key. A workload that is taken over keeps its mode and
+ * history. A disposable host that is no longer heard is expired instead, without the key.
  */
 export function enrolKey(
   request: EnrolWorkloadRequest,
@@ -39,41 +40,22 @@ export function enrolKey(
   const { id, key, namespace, labels, subnets, allowedServices, exact, renews, vouched } = request;
   const faults = validateWorkloadId(id);
   if (faults.length > 0) return refused("invalid", faults.join("; "));
+  if (existing !== undefined && isLeaving(existing)) return stillLeaving(id);
   if (existing?.keys.includes(key) === true) {
     const record = exact ? withNewerList(existing, allowedServices) : existing;
     return { kind: "record", record, problems: [] };
   }
   if (renews !== "") return renewKey(existing, key, renews);
-  if (existing !== undefined && existing.host !== "") {
-    const why = `it is a guest of ${existing.host}, whose agent enforces it`;
-    return refused("id-taken", `no agent can join as workload ${id}: ${why}`);
-  }
-  // A new host must not inherit the guests of a deregistered host with the same id.
-  if (existing === undefined && (!exact || vouched) && hasAdmittedGuests(id, context.hosts)) {
-    const how = `ringwall token create --id ${id}`;
-    return refused(
-      "id-taken",
-      `${id} is the host of other workloads; join with a token from ${how}`,
-    );
-  }
-  // A cluster's administrator can name nodes freely, so a node could impersonate a host outside the
-  // cluster. Limit it to the token's namespace.
-  const isForeign =
-    vouched && existing !== undefined && (existing.namespace !== namespace || isPod(existing));
-  if (existing !== undefined && (!exact || isForeign)) {
-    const how = `ringwall token create --id ${id}`;
-    return refused(
-      "id-taken",
-      `workload ${id} already exists; to take it over, join with a token from ${how}`,
-    );
-  }
-  if (vouched && existing !== undefined && isRevoked(existing)) {
-    const how = `ringwall token create --id ${id}`;
-    return refused("key-revoked", `workload ${id} was revoked; to rejoin, use a token from ${how}`);
-  }
+  if (existing?.disposable && leaseOf(existing) === Presence.STALE && !request.returns)
+    return { kind: "record", record: { ...existing, presence: Presence.EXPIRED }, problems: [] };
+  const refusal = existing
+    ? refuseTakeOver(request, existing)
+    : refuseInheritedGuests(request, context);
+  if (refusal !== undefined) return refusal;
   const unvouched = exact ? (existing?.nodeRole ?? NodeRole.UNSPECIFIED) : NodeRole.NONE;
   const nodeRole = vouched ? NodeRole.NODE : unvouched;
-  const own = { keys: [key], subnets, nodeRole, timeUnixMs: BigInt(context.wallMs) };
+  const { disposable } = request;
+  const own = { keys: [key], subnets, nodeRole, disposable, timeUnixMs: BigInt(context.wallMs) };
   if (existing === undefined) {
     const record = create(WorkloadRecordSchema, {
       id,
@@ -105,6 +87,53 @@ export function enrolKey(
 }
 
 /**
+ * Taking over an id requires a token for exactly that id, or a node verified by Kubernetes whose record
+ * is in the token's namespace. If the workload has a key, the token must have been made to replace it.
+ */
+function refuseTakeOver(
+  { id, namespace, exact, vouched, replaces, returns }: EnrolWorkloadRequest,
+  existing: WorkloadRecord,
+): Refusal | undefined {
+  if (existing.host !== "") {
+    const why = `it is a guest of ${existing.host}, whose agent enforces it`;
+    return refused("id-taken", `no agent can join as workload ${id}: ${why}`);
+  }
+  if (returns) return refused("id-taken", `another host has joined as ${id} meanwhile`);
+  const hasKey = existing.keys.length > 0;
+  const how = `ringwall token create --id ${id}${hasKey ? " --replace" : ""}`;
+  // A cluster's administrator can name nodes freely, so a node could impersonate a host outside the
+  // cluster. Limit it to the token's namespace.
+  const isForeign = vouched && (existing.namespace !== namespace || isPod(existing));
+  if (!exact || isForeign || (hasKey && !vouched && !replaces)) {
+    const state = hasKey ? "is in use by another host" : "already exists";
+    const isPassing = existing.disposable !== undefined && hasKey;
+    const when = isPassing ? "repeat the join once that host has stopped, or" : "to take it over,";
+    return refused("id-taken", `workload ${id} ${state}; ${when} join with a token from ${how}`);
+  }
+  if (vouched && isRevoked(existing))
+    return refused("key-revoked", `workload ${id} was revoked; to rejoin, use a token from ${how}`);
+  return undefined;
+}
+
+/** A new host must not inherit the guests of a deregistered host with the same id. */
+function refuseInheritedGuests(
+  { id, exact, vouched, returns }: EnrolWorkloadRequest,
+  { hosts }: WriteContext,
+): Refusal | undefined {
+  if (returns || (exact && !vouched) || !hasAdmittedGuests(id, hosts)) return undefined;
+  // Those are removed within moments of their host.
+  if (hosts.dependents(id).every(({ container }) => container)) return stillLeaving(id);
+  const how = `ringwall token create --id ${id}`;
+  return refused("id-taken", `${id} is the host of other workloads; join with a token from ${how}`);
+}
+
+/** The answer to a host that must repeat its request, because its id is not free yet. */
+export function stillLeaving(id: string): Refusal {
+  const message = `the former ${id} is not removed yet, which a quarantine or an outage delays`;
+  return refused("unavailable", message);
+}
+
+/**
  * Renews a key. Both keys stay valid until the host uses the new one, because the response may be
  * lost or the host may stop.
  */
@@ -116,7 +145,8 @@ function renewKey(
   if (existing?.keys.includes(former) === true) {
     return { kind: "record", record: { ...existing, keys: [former, key] }, problems: [] };
   }
-  const how = "run `ringwall agent join` with a new token for this host";
+  const how =
+    "join it under another id, or with a token from `ringwall token create --id ID --replace`";
   return existing?.retiredKeys.includes(former) === true
     ? refused("key-retired", `another host has replaced this key, so this host is a clone; ${how}`)
     : refused("key-revoked", `this key is no longer authorized for the workload; ${how}`);
@@ -140,6 +170,11 @@ export function retireReplacedKeys(key: string, record: WorkloadRecord): Workloa
  */
 export function isRevoked({ leased, keys, presence }: WorkloadRecord): boolean {
   return leased && keys.length === 0 && presence === Presence.EXPIRED;
+}
+
+/** True for a disposable host that has expired. Nothing makes it live again: it is removed, and may then return. */
+export function isLeaving({ disposable, keys, presence }: WorkloadRecord): boolean {
+  return disposable !== undefined && keys.length > 0 && presence === Presence.EXPIRED;
 }
 
 /**

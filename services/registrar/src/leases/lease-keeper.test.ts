@@ -31,8 +31,10 @@ class Fleet {
   /** If true, every host serves, and sends a heartbeat every 3 s. */
   areServing = false;
   #sequence = 0;
+  readonly #disposable: object | undefined;
 
-  constructor(size: number) {
+  constructor(size: number, areDisposable = false) {
+    this.#disposable = areDisposable ? { token: "token", machine: "key" } : undefined;
     for (const id of ids(size)) this.store(id, Presence.LIVE);
     this.keeper = this.#newKeeper();
     this.keeper.acquire(this.nowMs);
@@ -40,7 +42,8 @@ class Fleet {
 
   store(id: string, presence: Presence, keys = ["key"], leased = true, silence?: Silence): void {
     this.#sequence += 1;
-    const record = storedRecord(NAMES, this.#sequence, { id, presence, keys, leased, silence });
+    const fields = { id, presence, keys, leased, silence, disposable: this.#disposable };
+    const record = storedRecord(NAMES, this.#sequence, fields);
     const folded = this.registry.apply(record);
     if (folded?.change !== undefined && this.keeper !== undefined) {
       this.keeper.changed(folded.change, this.nowMs);
@@ -130,7 +133,7 @@ class Fleet {
     this.effects.push(...effects);
     for (const effect of effects) {
       if (effect.kind === "request") {
-        this.#mark(effect.payload);
+        if (!effect.subject.endsWith("host.forget")) this.#mark(effect.payload);
         const payload = new Uint8Array();
         this.context.tasks.handleMessage({ kind: "response", tag: effect.tag, payload });
       }
@@ -392,5 +395,28 @@ describe("the silence of serving hosts", () => {
     plain.hear(ids(2));
     plain.run(30 * SECOND, ids(1));
     expect(plain.having(Silence.SILENT)).toEqual([]);
+  });
+});
+
+describe("disposable hosts", () => {
+  it("expire at once when they shut down, however many, and no heartbeat revives them", () => {
+    const fleet = new Fleet(10, true);
+    const [leaving, staying] = [ids(10).slice(0, 6), ids(10).slice(6)];
+    fleet.hear(leaving, fleet.keeper, [], leaving);
+    fleet.run(SECOND, staying);
+    fleet.run(20 * SECOND, ids(10));
+    expect(fleet.expired()).toEqual(leaving.toSorted());
+  });
+
+  it("do not expire while no gateway can hear them, even if they are too few for a freeze", () => {
+    const fleet = new Fleet(2, true);
+    fleet.run(MINUTE, ids(2));
+    fleet.stalledMs = SECOND;
+    fleet.run(30 * MINUTE, []);
+    fleet.stalledMs = 0;
+    fleet.run(20 * SECOND, []);
+    expect(fleet.expired()).toEqual([]);
+    fleet.run(MINUTE, ids(1));
+    expect(fleet.expired()).toEqual(ids(2).slice(1));
   });
 });

@@ -12,8 +12,10 @@ import {
   WorkloadSource,
 } from "@ringwall/wire";
 import type { RegistrarContext } from "../context.ts";
-import { isRevoked } from "../enrolment/workload-key.ts";
+import { isLeaving, isRevoked } from "../enrolment/workload-key.ts";
 import type { Registry, RegistryChange } from "../registry/registry.ts";
+import { Departures } from "./departures.ts";
+import { GatewayContact } from "./gateway-contact.ts";
 import { LeaseClock, TICK_MS } from "./lease-clock.ts";
 import { type LeaseStage, LeaseTable } from "./lease-table.ts";
 import { MassExpiryGuard, WINDOW_MS } from "./mass-expiry-guard.ts";
@@ -49,6 +51,8 @@ export class LeaseKeeper {
   };
   readonly #silences = new SilenceTracker();
   readonly #marks: PresenceReconciler;
+  readonly #departures: Departures;
+  readonly #gateways = new GatewayContact();
   readonly #freezeNotice: OwnersNotice | undefined;
   /**
    * The delays of this registrar and of the gateways. They do not postpone expiry, so that a
@@ -63,6 +67,7 @@ export class LeaseKeeper {
     this.#settings = settings;
     const { context, registry, publishesFreeze } = settings;
     this.#marks = new PresenceReconciler(context, registry, this.#table, this.#silences);
+    this.#departures = new Departures(context, registry);
     if (publishesFreeze)
       this.#freezeNotice = new OwnersNotice(context.tasks, context.names.leaseFreeze);
   }
@@ -73,14 +78,17 @@ export class LeaseKeeper {
     this.#nowMs = nowMs;
     this.#clock = new LeaseClock(nowMs);
     this.#stalls.tick(nowMs);
+    this.#departures.isActive = true;
     for (const { record } of this.#settings.registry.workloads()) {
       if (record.leased) this.#resume(record, nowMs);
+      if (record.disposable) this.#departures.check(record.id);
     }
     this.#ticking = this.#settings.context.tasks.start(this.#watch());
   }
 
   release(): void {
     this.#clock = undefined;
+    this.#departures.isActive = false;
     this.#table.clear();
     this.#silences.clear();
     this.#marks.clear();
@@ -113,8 +121,9 @@ export class LeaseKeeper {
     if (after === undefined || isPod || after.record.host !== "") {
       this.#table.drop(id);
       this.#silences.drop(id);
-    } else if (isRevoked(after.record)) {
+    } else if (isRevoked(after.record) || isLeaving(after.record)) {
       this.#table.grant(id, "expired", nowMs);
+      this.#departures.check(id);
     } else if (this.#table.stage(id) === undefined) {
       if (after.record.leased) this.#resume(after.record, nowMs);
     } else if (before !== undefined && isRevived(before.record, after.record)) {
@@ -133,6 +142,7 @@ export class LeaseKeeper {
     const batch = readMessage(LeaseBatchSchema, payload);
     if (batch === undefined) return false;
     this.#stalls.add(batch.stalledMs, nowMs);
+    if (batch.stalledMs === 0 || batch.workloads.length > 0) this.#gateways.hear(nowMs);
     const serving = new Set(batch.serving);
     for (const id of batch.workloads) {
       const wasLive = this.#table.stage(id) === "live";
@@ -146,8 +156,10 @@ export class LeaseKeeper {
       this.#silences.stop(id, batch.shuttingDown.includes(id));
       this.#marks.check(id);
     }
+    // It has said so itself, so a freeze does not apply.
+    for (const id of batch.shuttingDown) if (this.#isDisposable(id)) this.#move(id, "expired");
     // A host that shuts down is gone within moments.
-    if (batch.stopped.length > 0) this.#marks.send();
+    if (batch.stopped.length + batch.shuttingDown.length > 0) this.#marks.send();
     return true;
   }
 
@@ -233,7 +245,11 @@ export class LeaseKeeper {
   #begin(id: string, nowMs: number): void {
     const record = this.#settings.registry.get(id)?.record;
     if (record === undefined || record.source === WorkloadSource.KUBERNETES) return;
-    if (record.keys.length > 0) this.#table.grant(id, "live", nowMs);
+    if (record.keys.length > 0 && !isLeaving(record)) this.#table.grant(id, "live", nowMs);
+  }
+
+  #isDisposable(id: string): boolean {
+    return this.#settings.registry.get(id)?.record.disposable !== undefined;
   }
 
   #lapse(stage: Lapse, afterMs: number): void {
@@ -253,8 +269,12 @@ export class LeaseKeeper {
     const change = guard.evaluate(this.#nowMs, { due: due.length, near, population });
     this.#handleFreezeChange(stage, change, due.length);
     if (change === "thawed" || LAPSES.some((each) => this.#guards[each].frozen)) return;
-    guard.recordLapses(this.#nowMs, due.length);
-    for (const id of due) this.#move(id, stage);
+    // A freeze needs three hosts. In a smaller fleet too, an outage of the gateways must remove nobody.
+    const mayRemove = this.#gateways.hasLasted(this.#settings.staleAfterMs, this.#nowMs);
+    const lapsed =
+      stage === "stale" || mayRemove ? due : due.filter((id) => !this.#isDisposable(id));
+    guard.recordLapses(this.#nowMs, lapsed.length);
+    for (const id of lapsed) this.#move(id, stage);
   }
 
   #extend(stage: Lapse, timeoutMs: number): number {

@@ -39,6 +39,8 @@ describe("RecordInterner", () => {
       takesWideSets: true,
       runsWithoutAddress: true,
       isLoginRevoked: true,
+      disposable: { token: "UTOKEN", machine: "UMACHINE" },
+      yieldsAddresses: true,
       endpointProblem: "x",
       confirmId: 1n,
       allowedServices: { patterns: ["shop/*"] },

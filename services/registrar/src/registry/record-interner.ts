@@ -73,6 +73,8 @@ export class RecordInterner {
     if (record.runsWithoutAddress !== undefined)
       copy.runsWithoutAddress = record.runsWithoutAddress;
     if (record.isLoginRevoked !== undefined) copy.isLoginRevoked = record.isLoginRevoked;
+    if (record.disposable !== undefined) copy.disposable = record.disposable;
+    if (record.yieldsAddresses !== undefined) copy.yieldsAddresses = record.yieldsAddresses;
     if (record.hasOldAgent !== undefined) copy.hasOldAgent = record.hasOldAgent;
     if (record.takesNodeRoutes !== undefined) copy.takesNodeRoutes = record.takesNodeRoutes;
     if (record.takesWideSets !== undefined) copy.takesWideSets = record.takesWideSets;

@@ -71,7 +71,7 @@ export function presenceOf(lease: Presence, draining: boolean): Presence {
  * Computes a workload's record from a report. An invalid row, address or outbound is omitted and
  * reported. A report that violates the grammar or a limit is refused entirely. An agent's report
  * never replaces the labels or namespace set by an adapter or operator. Addresses and services come
- * from the adapter, else from a declaration, else from the agent. The `enforced` flag is kept.
+ * from the adapter, else from a declaration, else from the agent, else from an import. The `enforced` flag is kept.
  */
 export function evaluateReport(
   given: ReportWorkloadRequest,
@@ -216,6 +216,8 @@ function applyInventory(
   if (existing?.allowedServices !== undefined && request.source !== WorkloadSource.KUBERNETES)
     record.allowedServices = existing.allowedServices;
   if (existing?.isLoginRevoked) record.isLoginRevoked = true;
+  if (existing?.disposable !== undefined) record.disposable = existing.disposable;
+  if (!fromAgent && request.yieldsAddresses) record.yieldsAddresses = true;
   if (leased && existing?.silence !== undefined) record.silence = existing.silence;
   if (fromAgent && request.confirmId !== undefined) record.confirmId = request.confirmId;
   if (fromAgent ? request.hasOldAgent : existing?.hasOldAgent) record.hasOldAgent = true;
@@ -319,11 +321,12 @@ export function sortedMap(map: Readonly<Record<string, string>>): Record<string,
   return Object.fromEntries(keys.sort().map((key) => [key, map[key] ?? ""]));
 }
 
-/** Returns whether an operator or the inventory declared the workload's addresses or services. */
+/** Returns whether an operator or the inventory declared addresses or services that an agent must not replace. */
 function isDeclared(record: WorkloadRecord): boolean {
   const declared =
     record.source === WorkloadSource.INVENTORY || record.source === WorkloadSource.OPERATOR;
-  return declared && (record.addresses.length > 0 || record.rows.length > 0);
+  const hasAddresses = record.addresses.length > 0 && !record.yieldsAddresses;
+  return declared && (hasAddresses || record.rows.length > 0);
 }
 
 /** Returns the lease stage last recorded for a workload, as a presence. */

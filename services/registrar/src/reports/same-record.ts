@@ -39,6 +39,8 @@ export function sameRecord(a: WorkloadRecord, b: WorkloadRecord): boolean {
     a.endpointProblem === b.endpointProblem &&
     a.confirmId === b.confirmId &&
     a.isLoginRevoked === b.isLoginRevoked &&
+    a.disposable?.machine === b.disposable?.machine &&
+    a.yieldsAddresses === b.yieldsAddresses &&
     a.hasOldAgent === b.hasOldAgent &&
     a.takesNodeRoutes === b.takesNodeRoutes &&
     a.takesWideSets === b.takesWideSets &&

@@ -45,7 +45,7 @@ function write(id: string, operation: Operation): Result {
 }
 
 function enrol(init: Enrolment): Result {
-  const terms = { id: "h", key: "key", namespace: "shop", exact: true };
+  const terms = { id: "h", key: "key", namespace: "shop", exact: true, replaces: true };
   const request = create(EnrolWorkloadRequestSchema, { ...terms, ...(init as object) });
   return write(request.id, { kind: "enrol", request });
 }

@@ -100,7 +100,7 @@ export class RevocationKeeper {
   changed(change: RegistryChange): void {
     const { list, expire } = this.#deps;
     const { id, before, after } = change;
-    list.changed(change);
+    list.changed(change, this.#isCompared);
     if (!this.#isCompared) return;
     const repairs = this.#pending.get(id);
     const record = (after ?? before)?.record;

@@ -91,8 +91,8 @@ export class RevocationList {
     this.#completeUntilMs = Math.ceil(timeMs) + MARK_AHEAD_MS;
   }
 
-  /** Records a revocation or readmission, if the change is one. */
-  changed({ id: workload, before, after }: RegistryChange): void {
+  /** Records a revocation or readmission, if the change is one. `isNew` is false while REGISTRY is first read. */
+  changed({ id: workload, before, after }: RegistryChange, isNew = false): void {
     if (after === undefined) return;
     const { record, sequence } = after;
     const timeMs = Number(record.timeUnixMs);
@@ -109,9 +109,11 @@ export class RevocationList {
       if (keys.some((key) => !known.keys.has(key))) {
         this.#add({ ...known, kind: "revoked", workload, keys });
       }
-    } else if (before !== undefined && isRevoked(before.record) && this.isUndoneBy(after)) {
-      this.#add({ kind: "readmitted", workload, keys });
+      return;
     }
+    // Only an operator creates a record that has a key and no lease.
+    const isAdmitted = before === undefined ? isNew && !record.leased : isRevoked(before.record);
+    if (isAdmitted && this.isUndoneBy(after)) this.#add({ kind: "readmitted", workload, keys });
   }
 
   #isSteppedBack(timeMs: number): boolean {

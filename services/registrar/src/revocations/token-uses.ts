@@ -1,14 +1,16 @@
 import { Journal, type JournalFolder, type JournalFormat } from "@ringwall/bus";
-import type { TokenRecord } from "@ringwall/wire";
+import { type TokenRecord, usesOf } from "@ringwall/wire";
 import type { RegistrarContext } from "../context.ts";
 
 interface Use {
   readonly expiresUnixMs: number;
+  /** A disposable token has one entry, without a host, that counts its uses. */
+  readonly count?: number;
 }
 
 const FORMAT: JournalFormat<Use> = {
   name: "token-uses.jsonl",
-  isValue: ({ expiresUnixMs }) => Number.isFinite(expiresUnixMs),
+  isValue: ({ expiresUnixMs, count = 0 }) => [expiresUnixMs, count].every(Number.isFinite),
 };
 
 /** How long a use outlasts its token, which becomes valid again if a clock that was ahead is corrected. */
@@ -48,18 +50,31 @@ export class TokenUses {
   }
 
   /** Records the uses that a stored token lists. */
-  record({ key: token, usedBy, expiresUnixMs }: TokenRecord): void {
+  record(record: TokenRecord): void {
+    const { key: token, usedBy, expiresUnixMs, disposable } = record;
     if (expiresUnixMs <= this.#context.moment().wallMs - KEPT_AFTER_EXPIRY_MS) return;
-    for (const host of usedBy) {
+    if (disposable && usesOf(record) > this.#countOf(token)) {
+      const entry = { expiresUnixMs: Number(expiresUnixMs), count: usesOf(record) };
+      this.journal.set(encodeKey({ token, host: "" }), entry);
+    }
+    for (const host of disposable ? [] : usedBy) {
       if (this.#hostsByToken.get(token)?.has(host)) continue;
       this.#add({ token, host });
       this.journal.set(encodeKey({ token, host }), { expiresUnixMs: Number(expiresUnixMs) });
     }
   }
 
-  /** Returns the hosts that have used a token, including those that a restore removed from it. */
-  usedBy({ key: token, usedBy }: TokenRecord): string[] {
-    return [...new Set([...usedBy, ...(this.#hostsByToken.get(token) ?? [])])];
+  /** Returns a token's uses, including those that a restore removed from it. */
+  of(record: TokenRecord): Pick<TokenRecord, "usedBy" | "earlierUses"> {
+    const { key: token, usedBy, earlierUses, disposable } = record;
+    if (disposable)
+      return { usedBy, earlierUses: Math.max(earlierUses, this.#countOf(token) - usedBy.length) };
+    const journalled = this.#hostsByToken.get(token) ?? [];
+    return { usedBy: [...new Set([...usedBy, ...journalled])], earlierUses };
+  }
+
+  #countOf(token: string): number {
+    return this.journal.entries.get(encodeKey({ token, host: "" }))?.count ?? 0;
   }
 
   /** Forgets the tokens that expired long ago. */

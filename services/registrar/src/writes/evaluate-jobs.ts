@@ -1,5 +1,6 @@
 import { toBinary } from "@bufbuild/protobuf";
 import { type WorkloadRecord, WorkloadRecordSchema } from "@ringwall/wire";
+import { isLeaving, isRevoked } from "../enrolment/workload-key.ts";
 import type { HostDirectory } from "../guests/host-directory.ts";
 import { REPORT_LIMITS } from "../reports/limits.ts";
 import { refused } from "../reports/report.ts";
@@ -67,8 +68,9 @@ export function evaluateJobs(
   return { record: before.record, payload: NOTHING, results: [refusal] };
 }
 
+/** The next holder of a retired host's id is another machine. One that returns reports its mode itself. */
 function rememberRemoval(ownerKey: OwnerKey, removed: WorkloadRecord): void {
-  if (removed.enforced) {
+  if (removed.enforced && !isRevoked(removed) && !isLeaving(removed)) {
     ownerKey.remember(removed);
   } else {
     ownerKey.forget(removed.id);

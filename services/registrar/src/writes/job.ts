@@ -1,5 +1,5 @@
 import type { EffectFailed } from "@ringwall/actor";
-import type { RowProblem } from "@ringwall/wire";
+import type { RowProblem, WorkloadRecord } from "@ringwall/wire";
 import { type Refusal, refused } from "../reports/report.ts";
 import type { Operation, Result } from "./operation.ts";
 
@@ -17,9 +17,8 @@ export type JobOutcome =
       readonly revision: number;
       readonly changed: boolean;
       readonly problems: readonly RowProblem[];
-      /** Addresses that the workload has now. */
-      readonly addresses?: readonly string[];
-      readonly revokedKeys?: readonly string[];
+      /** The workload as it is now. */
+      readonly record?: WorkloadRecord | undefined;
     }
   | Refusal;
 
@@ -53,8 +52,7 @@ export function completeJobs(
     const result = results[index];
     if (result?.kind === "next") {
       const { changed, problems, record } = result;
-      const { addresses = [], revokedKeys = [] } = record ?? {};
-      job.settle({ kind: "done", revision, changed, problems, addresses, revokedKeys });
+      job.settle({ kind: "done", revision, changed, problems, record });
     } else if (result !== undefined) {
       job.settle(result);
     }

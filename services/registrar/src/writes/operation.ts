@@ -16,6 +16,7 @@ import {
 } from "@ringwall/wire";
 import {
   enrolKey,
+  isLeaving,
   isRevoked,
   retireReplacedKeys,
   revokeKeys,
@@ -141,8 +142,12 @@ function decide(current: Current, operation: Operation, context: WriteContext): 
       return toResult(current, applyReport(operation.request, current.record, context));
     case "admit":
       return admit(operation.request, current, context);
-    case "enrol":
-      return toResult(current, enrol(operation.request, current.record, context));
+    case "enrol": {
+      const result = toResult(current, enrol(operation.request, current.record, context));
+      return operation.request.dryRun && result.kind === "next"
+        ? next(current, current.record)
+        : result;
+    }
     case "revoke":
       return revoke(current, context, operation.journalled);
     case "login-revoked":
@@ -184,7 +189,8 @@ function applyMark(current: Current, mark: PresenceMark, context: ReportContext)
   return amend(current, context, (record) => {
     if (mark.allowedServices !== undefined) return withNewerList(record, mark.allowedServices);
     if (keys.length > 0) return withRevokedKeys({ ...record, keys, retiredKeys }, revokedKeys);
-    return mark.revoke ? revokeKeys(record, revokedKeys) : withPresence(record, mark, context);
+    if (mark.revoke) return revokeKeys(record, revokedKeys);
+    return isLeaving(record) ? record : withPresence(record, mark, context);
   });
 }
 
@@ -211,10 +217,12 @@ function applyReport(
   existing: WorkloadRecord | undefined,
   context: WriteContext,
 ): WriteDecision {
-  // A report that was in flight during a revocation must not bring the host back.
-  if (request.speaker !== "" && existing !== undefined && isRevoked(existing)) {
+  // A report that was in flight during a revocation or an expiry must not bring the host back.
+  if (request.speaker !== "" && existing && (isRevoked(existing) || isLeaving(existing))) {
     return { kind: "record", record: existing, problems: [] };
   }
+  if (existing?.disposable !== undefined && request.source !== WorkloadSource.AGENT)
+    return refuseDisposableEdit(existing);
   const verdict = evaluateHostedReport(request, existing, context);
   return verdict.kind === "record" && request.source === WorkloadSource.AGENT
     ? { ...verdict, record: retireReplacedKeys(request.speaker, verdict.record) }
@@ -238,6 +246,7 @@ function admit(request: AdmitWorkloadRequest, current: Current, context: WriteCo
     return refused("conflict", `workload ${request.id} can't be admitted: ${why}`);
   }
   if (existing?.container !== undefined) return refuseContainerEdit(existing);
+  if (existing?.disposable !== undefined) return refuseDisposableEdit(existing);
   const others = Object.entries(kept).filter(([key, value]) => labels[key] !== value);
   if (others.length > 0) {
     const has = others.map(([key, value]) => `${key}=${value}`).join(" ");
@@ -286,6 +295,12 @@ function admit(request: AdmitWorkloadRequest, current: Current, context: WriteCo
   const allowedServices = given ?? (request.clearAllowedServices ? undefined : former);
   const admitted = { ...record, nodeRole, allowedServices };
   return toResult(current, assignHost(admitted, request.host, context.hosts));
+}
+
+/** A disposable host that returns is registered from its token again, which would undo the change. */
+function refuseDisposableEdit({ id }: WorkloadRecord): Refusal {
+  const how = "use `ringwall label`, or replace the host with one from another token";
+  return refused("refused", `${id} is disposable, so only its token registers it; ${how}`);
 }
 
 function withPresence(

@@ -3,12 +3,15 @@ import type { Delivery } from "@ringwall/actor";
 import { Operations } from "@ringwall/bus";
 import { partitionOf } from "@ringwall/streams";
 import {
+  type ForgottenDocuments,
   type ReportWorkloadResponse,
   ReportWorkloadResponseSchema,
   type RowProblem,
   RowProblemSchema,
 } from "@ringwall/wire";
 import type { RegistrarContext } from "../context.ts";
+import { forgetHost } from "../enrolment/forget-host.ts";
+import { stillLeaving } from "../enrolment/workload-key.ts";
 import type { InvertedIndex } from "../registry/inverted-index.ts";
 import type { Registry } from "../registry/registry.ts";
 import type { RevocationList } from "../revocations/revocation-list.ts";
@@ -77,11 +80,21 @@ export function writeOperations(
       reply({ ...first, more });
     });
   });
-  operations.addDirect("workload.deregister", ({ id, podOnly, deletedNode }, reply, delivery) => {
+  operations.addDirect("workload.deregister", (request, reply, delivery) => {
+    const { id, podOnly, deletedNode, retires } = request;
     const operation: Operation = deletedNode
       ? { kind: "node-deleted" }
       : { kind: "deregister", podOnly };
-    write(delivery, id, operation, (settlement) => reply(answer(settlement)));
+    const remove = (documents?: ForgottenDocuments) =>
+      write(delivery, id, operation, (settlement) => reply({ ...answer(settlement), documents }));
+    if (!retires || partitionOf(id) !== partition) return remove();
+    const author = delivery.sender?.name ?? "";
+    tasks.start(forgetHost(context, registry, id, { author }), (outcome) => {
+      if (!outcome.ok) throw outcome.error;
+      const { error, documents } = outcome.value;
+      if (error === undefined) remove(documents);
+      else reply({ error });
+    });
   });
   operations.addDirect("workload.admit", (request, reply, delivery) =>
     write(delivery, request.id, { kind: "admit", request }, (settlement) =>
@@ -89,9 +102,13 @@ export function writeOperations(
     ),
   );
   operations.addDirect("workload.enrol", (request, reply, delivery) =>
-    write(delivery, request.id, { kind: "enrol", request }, (settlement) =>
-      reply(answer(settlement)),
-    ),
+    write(delivery, request.id, { kind: "enrol", request }, (settlement) => {
+      const record = settlement.kind === "done" ? settlement.record : undefined;
+      const hasMadeRoom = !request.dryRun && record?.keys.includes(request.key) === false;
+      const outcome = hasMadeRoom ? stillLeaving(request.id) : settlement;
+      const revision = record === undefined && { revision: 0n };
+      reply({ ...answer(outcome), ...revision, disposable: record?.disposable });
+    }),
   );
   operations.addDirect("agent.revoke", ({ id, refusedKeys }, reply, delivery) => {
     const operation: Operation =
@@ -99,7 +116,7 @@ export function writeOperations(
         ? { kind: "revoke", journalled: revoked.keysOf(id) }
         : { kind: "login-revoked", keys: refusedKeys };
     write(delivery, id, operation, (settlement) => {
-      const keys = settlement.kind === "done" ? (settlement.revokedKeys ?? []) : [];
+      const keys = settlement.kind === "done" ? (settlement.record?.revokedKeys ?? []) : [];
       reply({ ...answer(settlement), ...separateSharedKeys(registry, id, keys) });
     });
   });
@@ -140,7 +157,7 @@ function reportAnswer(
     $typeName: "ringwall.v1.ReportWorkloadResponse",
     revision: BigInt(settlement.revision),
     changed: settlement.changed,
-    problems: [...problems, ...contested(addresses, id, settlement.addresses)],
+    problems: [...problems, ...contested(addresses, id, settlement.record?.addresses)],
     more: [],
   };
 }

@@ -2,7 +2,7 @@ import { readLast, type Task } from "@ringwall/actor";
 import { findNearExpiries, type InfrastructureHealth } from "@ringwall/bus";
 import { ALERTS, alertSubjects, findProblems } from "@ringwall/problems";
 import { type ConfigLog, readLeaseFreeze, readRouteProblems } from "@ringwall/streams";
-import { ALERT_EVENTS } from "@ringwall/wire";
+import { ALERT_EVENTS, ExpiringTokensSchema, readMessage } from "@ringwall/wire";
 import type { BackupWatch } from "../backup-watch.ts";
 import type { KeeperLogs } from "../context.ts";
 import type { HoldMonitor } from "../held/hold-monitor.ts";
@@ -26,6 +26,7 @@ export interface ObserverDeps {
 export function* observe(deps: ObserverDeps, fleet: FleetObserver): Task<Observation> {
   const { names, config, moment } = deps.context;
   const freezeRecord = yield* readLast("OWNERS", names.leaseFreeze);
+  const tokensRecord = yield* readLast("OWNERS", names.expiringTokens);
   const routesRecord = yield* readLast("OWNERS", names.routeProblems);
   const routes = routesRecord && readRouteProblems(routesRecord);
   const agents = yield* fleet.connectedAgents();
@@ -38,6 +39,7 @@ export function* observe(deps: ObserverDeps, fleet: FleetObserver): Task<Observa
     refusedWrites,
     expiries: findNearExpiries(expiries, moment().wallMs),
     freezes: (freezeRecord && readLeaseFreeze(freezeRecord))?.frozen,
+    expiringTokens: tokensRecord && readMessage(ExpiringTokensSchema, tokensRecord.payload)?.tokens,
     agents,
     // The alerts do not tell enforced hosts from others.
     missingAgents: [...fleet.offline].map(([id, detail]) => ({ id, detail, isEnforced: true })),

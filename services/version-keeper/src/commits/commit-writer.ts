@@ -69,6 +69,7 @@ export function* buildCommit(
     repo: request.repo,
     formerRepo: request.formerRepo,
     gitRoot: request.gitRoot,
+    appliesFiles: request.appliesFiles,
     restores: request.restores,
     requestId: request.requestId,
   });

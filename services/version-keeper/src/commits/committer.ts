@@ -38,6 +38,7 @@ import { checkScopePermission } from "./scope-permission.ts";
 import { checkStored } from "./stored-content.ts";
 import { commitInputs, confirmBy } from "./summaries.ts";
 import { asWarning, EMPTY_CONFIGURATION, TreeCheck } from "./tree-validation.ts";
+import { findUndoneEdits } from "./undone-edits.ts";
 
 /** Maximum attempts when concurrent CONFIG records that are not commits keep moving the fence. */
 const ATTEMPTS = 8;
@@ -121,6 +122,15 @@ export class Committer {
    */
   commitOwn(propose: () => Proposal | undefined, ignoresHold: boolean): Task<CommitResponse> {
     return this.#commitExclusively((origin) => this.#attemptOwn(propose(), ignoresHold, origin));
+  }
+
+  /** Like `commitOwn`, for a proposal that needs to read blobs. */
+  commitPlanned(plan: () => Task<Proposal | undefined>): Task<CommitResponse> {
+    return this.#commitExclusively((origin) => this.#attemptPlanned(plan(), origin));
+  }
+
+  *#attemptPlanned(planning: Task<Proposal | undefined>, origin: Origin): Task<CommitResponse> {
+    return yield* this.#attemptOwn(yield* planning, false, origin);
   }
 
   *#attemptOwn(
@@ -248,6 +258,10 @@ export class Committer {
       if (refusal !== undefined)
         return config.head === base.head ? refusal : conflict(config, request);
     }
+    if (request.appliesFiles && !request.overwritesEdits) {
+      const undone = yield* findUndoneEdits(this.#deps, proposed.change, configuration);
+      if (undone.length > 0) return rejected(undone);
+    }
     const isQuarantine =
       !isOwn &&
       proposed.isQuarantine &&
@@ -290,6 +304,7 @@ export class Committer {
     const commit = yield* buildCommit(this.#deps, request, whole.proposed, ledger, base, isUrgent);
     commit.suspends = fromHex(proposal.suspends ?? "");
     commit.keepsDeadline = fromHex(proposal.keepsDeadline ?? "");
+    commit.forgetsMachine = proposal.forgetsMachine ?? "";
     commit.claimedAuthor = claimedAuthor;
     commit.scope = sender?.scope?.selector ?? "";
     commit.override = hasErrors(guarded) ? request.override : validated.override;

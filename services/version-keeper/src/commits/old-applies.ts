@@ -44,3 +44,8 @@ function isRollback(commit: CommitEntry, previous: CommitEntry | undefined): boo
   if (commit.revision !== "") return false;
   return (previous?.revision ?? "") !== "" || commit.message.startsWith("roll back to commit ");
 }
+
+/** Until 0.8.0, a commit did not say that it applied files. Its Git revision or default message shows that. */
+export function isOldFileApply({ revision, message }: CommitEntry): boolean {
+  return revision !== "" || message.startsWith("apply ");
+}

@@ -20,7 +20,7 @@ export interface AuditData {
   readonly claimedAuthor?: string;
   /** Set if the request failed or was refused. */
   readonly error?: Pick<ApiError, "code" | "message">;
-  /** The requester, if it is not a person: a join token, or a host that is renewing its key. */
+  /** The requester, if it is not a person: a join token, or a host that renews its key or returns. */
   readonly asked?: { readonly by: "token" | "host"; readonly key: string };
 }
 
@@ -58,12 +58,13 @@ const EXTRACTORS: {
   "agent.revoke": ({ id }) => id,
   "lease.lift": ({ reason }) => reason,
   "token.create": ({ token }) =>
-    `${token?.key.slice(0, KEY_PREFIX_LENGTH)} for ${token?.ids.join(" ") ?? ""}${servicesText(token?.allowedServices)}`,
+    `${token?.key.slice(0, KEY_PREFIX_LENGTH)} for ${token?.ids.join(" ") ?? ""}${servicesText(token?.allowedServices)}${token?.replaces ? ", replaces" : ""}${token?.disposable ? ", disposable" : ""}`,
   "token.revoke": ({ key }) => key,
   "agent.join": ({ request }, { error }) => {
     const join = fromBinary(JoinRequestSchema, request);
     const target = join.workloads.join(" ");
-    const asked = { by: join.renews ? "host" : "token", key: join.token } as const;
+    const isHost = join.renews || join.credential !== "";
+    const asked = { by: isHost ? "host" : "token", key: join.token } as const;
     return { target, asked, ...(error === undefined ? {} : { error }) };
   },
 };

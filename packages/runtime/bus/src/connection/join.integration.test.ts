@@ -28,7 +28,10 @@ afterAll(async () => {
 /** Makes a token whose requests get the errors in `codes`, in order, and then a credential. */
 async function tokenAnswered(codes: string[]): Promise<{ text: JoinToken; keys: string[] }> {
   const key = KeyPair.create("user");
-  const token = readSigners(nats.keysOf("registrar")).sign("join", key.publicKey, "j", Date.now());
+  const token = readSigners(nats.keysOf("registrar")).sign("join", key.publicKey, {
+    name: "j",
+    nowMs: Date.now(),
+  });
   const { ask, answer } = relay.names.enrol(key.publicKey);
   const keys: string[] = [];
   relay.nc.subscribe(ask, {

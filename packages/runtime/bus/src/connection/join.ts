@@ -33,6 +33,8 @@ export interface JoinOptions {
   readonly podToken?: string;
   /** True if a node joins again after it was removed. The join then waits for its Node object. */
   readonly rejoins?: boolean;
+  /** True if a disposable host returns after it was removed. `text` and `key` are then its own. */
+  readonly returns?: boolean;
   /** True for a key rotation, where `text` holds the host's current key; default false. */
   readonly renews?: boolean;
   /** The CA and client certificate apply; the URL and credentials always come from `text`. */
@@ -89,11 +91,9 @@ export async function joinHost(options: JoinOptions): Promise<Login> {
         }
       },
     });
-    const say = () =>
-      bus.nc.publish(
-        ask,
-        encodeSignedJoin(login.key, key, { workloads: [...workloads], renews, podToken, rejoins }),
-      );
+    const credential = options.returns ? login.token : "";
+    const wish = { workloads: [...workloads], renews, podToken, rejoins, credential };
+    const say = () => bus.nc.publish(ask, encodeSignedJoin(login.key, key, wish));
     say();
     const asking = setInterval(say, RESEND_INTERVAL_MS);
     const deadline = setTimeout(() => {
@@ -102,13 +102,13 @@ export async function joinHost(options: JoinOptions): Promise<Login> {
     const abort = () => answered.reject(new BusError("closed", "the join was interrupted"));
     signal?.addEventListener("abort", abort);
     if (signal?.aborted) abort();
-    const { error, credential } = await answered.promise.finally(() => {
+    const { error, credential: token } = await answered.promise.finally(() => {
       clearInterval(asking);
       clearTimeout(deadline);
       signal?.removeEventListener("abort", abort);
     });
     if (error !== undefined) throw new BusError("denied", `${error.message} (${error.code})`);
-    return { key, token: credential, authority: login.authority };
+    return { key, token, authority: login.authority };
   } finally {
     await bus.close();
   }
@@ -117,7 +117,7 @@ export async function joinHost(options: JoinOptions): Promise<Login> {
 function encodeSignedJoin(
   token: KeyPair,
   key: KeyPair,
-  wish: Pick<JoinRequest, "workloads" | "renews" | "podToken" | "rejoins">,
+  wish: Pick<JoinRequest, "workloads" | "renews" | "podToken" | "rejoins" | "credential">,
 ): Uint8Array {
   const request = toBinary(
     JoinRequestSchema,

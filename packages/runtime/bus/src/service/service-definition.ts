@@ -4,6 +4,7 @@ import type { TelemetryOptions } from "@ringwall/telemetry";
 import type {
   AlertStatus,
   EnforcedQuarantine,
+  ExpiringTokens,
   FollowedRoutes,
   Inputs,
   KeylessWorkloads,
@@ -64,6 +65,7 @@ export interface ServiceReducer extends Reducer {
     readonly journalProblem?: string;
     readonly leaseFreezes?: LeaseFreeze[];
     readonly keylessWorkloads?: KeylessWorkloads | undefined;
+    readonly expiringTokens?: ExpiringTokens | undefined;
     readonly hasAlertSinks?: boolean;
     readonly overdueBackup?: OverdueBackup | undefined;
   };

@@ -41,6 +41,10 @@ export interface CommitEntry {
   readonly formerRepo: string;
   /** The first commit of that repo's Git history; empty if unknown. */
   readonly gitRoot: string;
+  /** True if the documents came from a user's files. */
+  readonly appliesFiles: boolean;
+  /** The disposable host whose documents the commit removed; empty for other commits. */
+  readonly forgetsMachine: string;
   /** The selector of the author's scope; empty if there was none. */
   readonly scope: string;
   /** For a rollback, the id of the commit that it restores, which is empty if there was none. */
@@ -294,6 +298,8 @@ export class ConfigLog {
       repo: commit.repo,
       formerRepo: commit.formerRepo,
       gitRoot: commit.gitRoot,
+      appliesFiles: commit.appliesFiles,
+      forgetsMachine: commit.forgetsMachine,
       scope: commit.scope,
       restores: this.#restoredBy(commit),
     };

@@ -28,6 +28,8 @@ export interface Proposal {
   readonly keepsDeadline?: string;
   /** True if this commit repeats the quarantines that a restore has lost. */
   readonly repeatsQuarantines?: boolean;
+  /** The disposable host whose documents this commit removes. */
+  readonly forgetsMachine?: string;
   /** True if the commit is part of accepting a state, so that it is made while that is held. */
   readonly ignoresHold?: boolean;
 }

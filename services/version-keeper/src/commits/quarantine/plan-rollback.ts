@@ -164,7 +164,7 @@ function* restoreLabelledUnits(rollback: Rollback): Task<void> {
 
 /** Returns a file as it was after the CONFIG record `sequence`. */
 export function fileAt(
-  { commits }: RollbackBase,
+  { commits }: Pick<RollbackBase, "commits">,
   key: string,
   sequence: number,
 ): FileEntry | undefined {

@@ -10,7 +10,7 @@ import type { ApiError } from "./config_pb.ts";
 import { file_ringwall_v1_config } from "./config_pb.ts";
 import type { Inputs } from "./inputs_pb.ts";
 import { file_ringwall_v1_inputs } from "./inputs_pb.ts";
-import type { NodeReport, ServiceList } from "./registry_pb.ts";
+import type { Disposable, NodeReport, ServiceList } from "./registry_pb.ts";
 import { file_ringwall_v1_registry } from "./registry_pb.ts";
 import type { Message } from "@bufbuild/protobuf";
 
@@ -18,7 +18,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file ringwall/v1/identity.proto.
  */
 export const file_ringwall_v1_identity: GenFile = /*@__PURE__*/
-  fileDesc("ChpyaW5nd2FsbC92MS9pZGVudGl0eS5wcm90bxILcmluZ3dhbGwudjEi3wIKC1Rva2VuUmVjb3JkEgsKA2tleRgBIAEoCRIRCgluYW1lc3BhY2UYAiABKAkSNAoGbGFiZWxzGAMgAygLMiQucmluZ3dhbGwudjEuVG9rZW5SZWNvcmQuTGFiZWxzRW50cnkSCwoDaWRzGAQgAygJEgwKBHVzZXMYBSABKA0SDwoHdXNlZF9ieRgGIAMoCRIXCg9leHBpcmVzX3VuaXhfbXMYByABKAQSDwoHc3VibmV0cxgIIAMoCRIXCg9jcmVhdGVkX3VuaXhfbXMYCSABKAQSDwoHcmV2b2tlZBgKIAEoCBIXCg9zZXJ2aWNlX2FjY291bnQYCyABKAkSMgoQYWxsb3dlZF9zZXJ2aWNlcxgMIAEoCzIYLnJpbmd3YWxsLnYxLlNlcnZpY2VMaXN0Gi0KC0xhYmVsc0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEiPQoSQ3JlYXRlVG9rZW5SZXF1ZXN0EicKBXRva2VuGAEgASgLMhgucmluZ3dhbGwudjEuVG9rZW5SZWNvcmQigwEKE0NyZWF0ZVRva2VuUmVzcG9uc2USJAoFZXJyb3IYASABKAsyFS5yaW5nd2FsbC52MS5BcGlFcnJvchISCgpjcmVkZW50aWFsGAIgASgJEjIKEGFsbG93ZWRfc2VydmljZXMYAyABKAsyGC5yaW5nd2FsbC52MS5TZXJ2aWNlTGlzdCITChFMaXN0VG9rZW5zUmVxdWVzdCJkChJMaXN0VG9rZW5zUmVzcG9uc2USJAoFZXJyb3IYASABKAsyFS5yaW5nd2FsbC52MS5BcGlFcnJvchIoCgZ0b2tlbnMYAiADKAsyGC5yaW5nd2FsbC52MS5Ub2tlblJlY29yZCIhChJSZXZva2VUb2tlblJlcXVlc3QSCwoDa2V5GAEgASgJIjsKE1Jldm9rZVRva2VuUmVzcG9uc2USJAoFZXJyb3IYASABKAsyFS5yaW5nd2FsbC52MS5BcGlFcnJvciKGAQoLSm9pblJlcXVlc3QSDQoFdG9rZW4YASABKAkSCwoDa2V5GAIgASgJEhEKCXdvcmtsb2FkcxgDIAMoCRIUCgx0aW1lX3VuaXhfbXMYBCABKAQSDgoGcmVuZXdzGAUgASgIEhEKCXBvZF90b2tlbhgGIAEoCRIPCgdyZWpvaW5zGAcgASgIIk0KClNpZ25lZEpvaW4SDwoHcmVxdWVzdBgBIAEoDBIXCg90b2tlbl9zaWduYXR1cmUYAiABKAwSFQoNa2V5X3NpZ25hdHVyZRgDIAEoDCJVCgxKb2luUmVzcG9uc2USJAoFZXJyb3IYASABKAsyFS5yaW5nd2FsbC52MS5BcGlFcnJvchISCgpjcmVkZW50aWFsGAIgASgJEgsKA2tleRgDIAEoCSLMAgoURW5yb2xXb3JrbG9hZFJlcXVlc3QSCgoCaWQYASABKAkSCwoDa2V5GAIgASgJEhEKCW5hbWVzcGFjZRgDIAEoCRI9CgZsYWJlbHMYBCADKAsyLS5yaW5nd2FsbC52MS5FbnJvbFdvcmtsb2FkUmVxdWVzdC5MYWJlbHNFbnRyeRIPCgdzdWJuZXRzGAUgAygJEg0KBWV4YWN0GAYgASgIEg4KBnJlbmV3cxgHIAEoCRIPCgd2b3VjaGVkGAggASgIEiUKBG5vZGUYCSABKAsyFy5yaW5nd2FsbC52MS5Ob2RlUmVwb3J0EjIKEGFsbG93ZWRfc2VydmljZXMYCiABKAsyGC5yaW5nd2FsbC52MS5TZXJ2aWNlTGlzdBotCgtMYWJlbHNFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIk8KFUVucm9sV29ya2xvYWRSZXNwb25zZRIkCgVlcnJvchgBIAEoCzIVLnJpbmd3YWxsLnYxLkFwaUVycm9yEhAKCHJldmlzaW9uGAIgASgEIjYKElJldm9rZUFnZW50UmVxdWVzdBIKCgJpZBgBIAEoCRIUCgxyZWZ1c2VkX2tleXMYAiADKAkicAoTUmV2b2tlQWdlbnRSZXNwb25zZRIkCgVlcnJvchgBIAEoCzIVLnJpbmd3YWxsLnYxLkFwaUVycm9yEhAKCHJldmlzaW9uGAIgASgEEgwKBGtleXMYAyADKAkSEwoLc2hhcmVkX3dpdGgYBCADKAkiPgoXQ2hlY2tSZXZvY2F0aW9uc1JlcXVlc3QSIwoGaW5wdXRzGAEgAygLMhMucmluZ3dhbGwudjEuSW5wdXRzIlEKGENoZWNrUmV2b2NhdGlvbnNSZXNwb25zZRIkCgVlcnJvchgBIAEoCzIVLnJpbmd3YWxsLnYxLkFwaUVycm9yEg8KB3Vua25vd24YAiADKAgiIQoQUmV2aWV3UG9kUmVxdWVzdBINCgV0b2tlbhgBIAEoCSKOAQoRUmV2aWV3UG9kUmVzcG9uc2USJAoFZXJyb3IYASABKAsyFS5yaW5nd2FsbC52MS5BcGlFcnJvchIXCg9zZXJ2aWNlX2FjY291bnQYAiABKAkSDAoEbm9kZRgDIAEoCRIsCgtub2RlX3JlcG9ydBgEIAEoCzIXLnJpbmd3YWxsLnYxLk5vZGVSZXBvcnRiBnByb3RvMw", [file_ringwall_v1_config, file_ringwall_v1_inputs, file_ringwall_v1_registry]);
+  fileDesc("ChpyaW5nd2FsbC92MS9pZGVudGl0eS5wcm90bxILcmluZ3dhbGwudjEimwMKC1Rva2VuUmVjb3JkEgsKA2tleRgBIAEoCRIRCgluYW1lc3BhY2UYAiABKAkSNAoGbGFiZWxzGAMgAygLMiQucmluZ3dhbGwudjEuVG9rZW5SZWNvcmQuTGFiZWxzRW50cnkSCwoDaWRzGAQgAygJEgwKBHVzZXMYBSABKA0SDwoHdXNlZF9ieRgGIAMoCRIXCg9leHBpcmVzX3VuaXhfbXMYByABKAQSDwoHc3VibmV0cxgIIAMoCRIXCg9jcmVhdGVkX3VuaXhfbXMYCSABKAQSDwoHcmV2b2tlZBgKIAEoCBIXCg9zZXJ2aWNlX2FjY291bnQYCyABKAkSMgoQYWxsb3dlZF9zZXJ2aWNlcxgMIAEoCzIYLnJpbmd3YWxsLnYxLlNlcnZpY2VMaXN0EhAKCHJlcGxhY2VzGA0gASgIEhIKCmRpc3Bvc2FibGUYDiABKAgSFAoMZWFybGllcl91c2VzGA8gASgNGi0KC0xhYmVsc0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEiOgoORXhwaXJpbmdUb2tlbnMSKAoGdG9rZW5zGAEgAygLMhgucmluZ3dhbGwudjEuVG9rZW5SZWNvcmQiPQoSQ3JlYXRlVG9rZW5SZXF1ZXN0EicKBXRva2VuGAEgASgLMhgucmluZ3dhbGwudjEuVG9rZW5SZWNvcmQigwEKE0NyZWF0ZVRva2VuUmVzcG9uc2USJAoFZXJyb3IYASABKAsyFS5yaW5nd2FsbC52MS5BcGlFcnJvchISCgpjcmVkZW50aWFsGAIgASgJEjIKEGFsbG93ZWRfc2VydmljZXMYAyABKAsyGC5yaW5nd2FsbC52MS5TZXJ2aWNlTGlzdCITChFMaXN0VG9rZW5zUmVxdWVzdCJkChJMaXN0VG9rZW5zUmVzcG9uc2USJAoFZXJyb3IYASABKAsyFS5yaW5nd2FsbC52MS5BcGlFcnJvchIoCgZ0b2tlbnMYAiADKAsyGC5yaW5nd2FsbC52MS5Ub2tlblJlY29yZCIhChJSZXZva2VUb2tlblJlcXVlc3QSCwoDa2V5GAEgASgJIjsKE1Jldm9rZVRva2VuUmVzcG9uc2USJAoFZXJyb3IYASABKAsyFS5yaW5nd2FsbC52MS5BcGlFcnJvciKaAQoLSm9pblJlcXVlc3QSDQoFdG9rZW4YASABKAkSCwoDa2V5GAIgASgJEhEKCXdvcmtsb2FkcxgDIAMoCRIUCgx0aW1lX3VuaXhfbXMYBCABKAQSDgoGcmVuZXdzGAUgASgIEhEKCXBvZF90b2tlbhgGIAEoCRIPCgdyZWpvaW5zGAcgASgIEhIKCmNyZWRlbnRpYWwYCCABKAkiTQoKU2lnbmVkSm9pbhIPCgdyZXF1ZXN0GAEgASgMEhcKD3Rva2VuX3NpZ25hdHVyZRgCIAEoDBIVCg1rZXlfc2lnbmF0dXJlGAMgASgMIlUKDEpvaW5SZXNwb25zZRIkCgVlcnJvchgBIAEoCzIVLnJpbmd3YWxsLnYxLkFwaUVycm9yEhIKCmNyZWRlbnRpYWwYAiABKAkSCwoDa2V5GAMgASgJIq0DChRFbnJvbFdvcmtsb2FkUmVxdWVzdBIKCgJpZBgBIAEoCRILCgNrZXkYAiABKAkSEQoJbmFtZXNwYWNlGAMgASgJEj0KBmxhYmVscxgEIAMoCzItLnJpbmd3YWxsLnYxLkVucm9sV29ya2xvYWRSZXF1ZXN0LkxhYmVsc0VudHJ5Eg8KB3N1Ym5ldHMYBSADKAkSDQoFZXhhY3QYBiABKAgSDgoGcmVuZXdzGAcgASgJEg8KB3ZvdWNoZWQYCCABKAgSJQoEbm9kZRgJIAEoCzIXLnJpbmd3YWxsLnYxLk5vZGVSZXBvcnQSMgoQYWxsb3dlZF9zZXJ2aWNlcxgKIAEoCzIYLnJpbmd3YWxsLnYxLlNlcnZpY2VMaXN0EhAKCHJlcGxhY2VzGAsgASgIEisKCmRpc3Bvc2FibGUYDCABKAsyFy5yaW5nd2FsbC52MS5EaXNwb3NhYmxlEg8KB3JldHVybnMYDSABKAgSDwoHZHJ5X3J1bhgOIAEoCBotCgtMYWJlbHNFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBInwKFUVucm9sV29ya2xvYWRSZXNwb25zZRIkCgVlcnJvchgBIAEoCzIVLnJpbmd3YWxsLnYxLkFwaUVycm9yEhAKCHJldmlzaW9uGAIgASgEEisKCmRpc3Bvc2FibGUYAyABKAsyFy5yaW5nd2FsbC52MS5EaXNwb3NhYmxlIjYKElJldm9rZUFnZW50UmVxdWVzdBIKCgJpZBgBIAEoCRIUCgxyZWZ1c2VkX2tleXMYAiADKAkicAoTUmV2b2tlQWdlbnRSZXNwb25zZRIkCgVlcnJvchgBIAEoCzIVLnJpbmd3YWxsLnYxLkFwaUVycm9yEhAKCHJldmlzaW9uGAIgASgEEgwKBGtleXMYAyADKAkSEwoLc2hhcmVkX3dpdGgYBCADKAkiPgoXQ2hlY2tSZXZvY2F0aW9uc1JlcXVlc3QSIwoGaW5wdXRzGAEgAygLMhMucmluZ3dhbGwudjEuSW5wdXRzIlEKGENoZWNrUmV2b2NhdGlvbnNSZXNwb25zZRIkCgVlcnJvchgBIAEoCzIVLnJpbmd3YWxsLnYxLkFwaUVycm9yEg8KB3Vua25vd24YAiADKAgiIQoQUmV2aWV3UG9kUmVxdWVzdBINCgV0b2tlbhgBIAEoCSKOAQoRUmV2aWV3UG9kUmVzcG9uc2USJAoFZXJyb3IYASABKAsyFS5yaW5nd2FsbC52MS5BcGlFcnJvchIXCg9zZXJ2aWNlX2FjY291bnQYAiABKAkSDAoEbm9kZRgDIAEoCRIsCgtub2RlX3JlcG9ydBgEIAEoCzIXLnJpbmd3YWxsLnYxLk5vZGVSZXBvcnRiBnByb3RvMw", [file_ringwall_v1_config, file_ringwall_v1_inputs, file_ringwall_v1_registry]);
 
 /**
  * A join token: the value of one TOKENS key. Only the token's holder has its secret.
@@ -62,7 +62,7 @@ export type TokenRecord = Message<"ringwall.v1.TokenRecord"> & {
   uses: number;
 
   /**
-   * Public keys of the hosts that have joined.
+   * Public keys of the hosts that have joined. A disposable token lists only the latest.
    *
    * @generated from field: repeated string used_by = 6;
    */
@@ -111,6 +111,27 @@ export type TokenRecord = Message<"ringwall.v1.TokenRecord"> & {
    * @generated from field: ringwall.v1.ServiceList allowed_services = 12;
    */
   allowedServices?: ServiceList | undefined;
+
+  /**
+   * True if a host may take over one of the exact ids from a host that has a key.
+   *
+   * @generated from field: bool replaces = 13;
+   */
+  replaces: boolean;
+
+  /**
+   * True if its hosts are removed when they shut down, or when their lease expires.
+   *
+   * @generated from field: bool disposable = 14;
+   */
+  disposable: boolean;
+
+  /**
+   * Number of hosts that have joined, and that `used_by` no longer lists.
+   *
+   * @generated from field: uint32 earlier_uses = 15;
+   */
+  earlierUses: number;
 };
 
 /**
@@ -119,6 +140,27 @@ export type TokenRecord = Message<"ringwall.v1.TokenRecord"> & {
  */
 export const TokenRecordSchema: GenMessage<TokenRecord> = /*@__PURE__*/
   messageDesc(file_ringwall_v1_identity, 0);
+
+/**
+ * The join tokens that expire soon, although more hosts could use them and no newer token has their ids.
+ *
+ * @generated from message ringwall.v1.ExpiringTokens
+ */
+export type ExpiringTokens = Message<"ringwall.v1.ExpiringTokens"> & {
+  /**
+   * At most 100, oldest first. They have only their key, ids and expiry time.
+   *
+   * @generated from field: repeated ringwall.v1.TokenRecord tokens = 1;
+   */
+  tokens: TokenRecord[];
+};
+
+/**
+ * Describes the message ringwall.v1.ExpiringTokens.
+ * Use `create(ExpiringTokensSchema)` to create a new message.
+ */
+export const ExpiringTokensSchema: GenMessage<ExpiringTokens> = /*@__PURE__*/
+  messageDesc(file_ringwall_v1_identity, 1);
 
 /**
  * Creates a join token. The client generates the key pair, so that no other party sees the secret.
@@ -139,7 +181,7 @@ export type CreateTokenRequest = Message<"ringwall.v1.CreateTokenRequest"> & {
  * Use `create(CreateTokenRequestSchema)` to create a new message.
  */
 export const CreateTokenRequestSchema: GenMessage<CreateTokenRequest> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_identity, 1);
+  messageDesc(file_ringwall_v1_identity, 2);
 
 /**
  * Response to CreateTokenRequest.
@@ -174,7 +216,7 @@ export type CreateTokenResponse = Message<"ringwall.v1.CreateTokenResponse"> & {
  * Use `create(CreateTokenResponseSchema)` to create a new message.
  */
 export const CreateTokenResponseSchema: GenMessage<CreateTokenResponse> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_identity, 2);
+  messageDesc(file_ringwall_v1_identity, 3);
 
 /**
  * Lists join tokens.
@@ -189,7 +231,7 @@ export type ListTokensRequest = Message<"ringwall.v1.ListTokensRequest"> & {
  * Use `create(ListTokensRequestSchema)` to create a new message.
  */
 export const ListTokensRequestSchema: GenMessage<ListTokensRequest> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_identity, 3);
+  messageDesc(file_ringwall_v1_identity, 4);
 
 /**
  * Response to ListTokensRequest.
@@ -217,7 +259,7 @@ export type ListTokensResponse = Message<"ringwall.v1.ListTokensResponse"> & {
  * Use `create(ListTokensResponseSchema)` to create a new message.
  */
 export const ListTokensResponseSchema: GenMessage<ListTokensResponse> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_identity, 4);
+  messageDesc(file_ringwall_v1_identity, 5);
 
 /**
  * Revokes a join token. Hosts that have already joined with it are not affected.
@@ -238,7 +280,7 @@ export type RevokeTokenRequest = Message<"ringwall.v1.RevokeTokenRequest"> & {
  * Use `create(RevokeTokenRequestSchema)` to create a new message.
  */
 export const RevokeTokenRequestSchema: GenMessage<RevokeTokenRequest> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_identity, 5);
+  messageDesc(file_ringwall_v1_identity, 6);
 
 /**
  * Response to RevokeTokenRequest.
@@ -259,7 +301,7 @@ export type RevokeTokenResponse = Message<"ringwall.v1.RevokeTokenResponse"> & {
  * Use `create(RevokeTokenResponseSchema)` to create a new message.
  */
 export const RevokeTokenResponseSchema: GenMessage<RevokeTokenResponse> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_identity, 6);
+  messageDesc(file_ringwall_v1_identity, 7);
 
 /**
  * A host's request to join, or to rotate its key.
@@ -315,6 +357,14 @@ export type JoinRequest = Message<"ringwall.v1.JoinRequest"> & {
    * @generated from field: bool rejoins = 7;
    */
   rejoins: boolean;
+
+  /**
+   * Set if a disposable host returns after it was removed: its NATS credential, which names its join
+   * token. `token` is then the host's own key.
+   *
+   * @generated from field: string credential = 8;
+   */
+  credential: string;
 };
 
 /**
@@ -322,7 +372,7 @@ export type JoinRequest = Message<"ringwall.v1.JoinRequest"> & {
  * Use `create(JoinRequestSchema)` to create a new message.
  */
 export const JoinRequestSchema: GenMessage<JoinRequest> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_identity, 7);
+  messageDesc(file_ringwall_v1_identity, 8);
 
 /**
  * A JoinRequest with the signatures of both keys over its bytes.
@@ -357,7 +407,7 @@ export type SignedJoin = Message<"ringwall.v1.SignedJoin"> & {
  * Use `create(SignedJoinSchema)` to create a new message.
  */
 export const SignedJoinSchema: GenMessage<SignedJoin> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_identity, 8);
+  messageDesc(file_ringwall_v1_identity, 9);
 
 /**
  * Response to SignedJoin.
@@ -393,7 +443,7 @@ export type JoinResponse = Message<"ringwall.v1.JoinResponse"> & {
  * Use `create(JoinResponseSchema)` to create a new message.
  */
 export const JoinResponseSchema: GenMessage<JoinResponse> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_identity, 9);
+  messageDesc(file_ringwall_v1_identity, 10);
 
 /**
  * Authorizes a key to act for a workload, on the terms of a join token. The registrar that received
@@ -439,7 +489,7 @@ export type EnrolWorkloadRequest = Message<"ringwall.v1.EnrolWorkloadRequest"> &
 
   /**
    * True if the token lists this exact id or `vouched` is set. Only then may the key take over an
-   * existing workload.
+   * existing workload. If that has a key, it also needs `replaces` or `vouched`.
    *
    * @generated from field: bool exact = 6;
    */
@@ -474,6 +524,34 @@ export type EnrolWorkloadRequest = Message<"ringwall.v1.EnrolWorkloadRequest"> &
    * @generated from field: ringwall.v1.ServiceList allowed_services = 10;
    */
   allowedServices?: ServiceList | undefined;
+
+  /**
+   * TokenRecord.replaces.
+   *
+   * @generated from field: bool replaces = 11;
+   */
+  replaces: boolean;
+
+  /**
+   * Set if the token is disposable.
+   *
+   * @generated from field: ringwall.v1.Disposable disposable = 12;
+   */
+  disposable?: Disposable | undefined;
+
+  /**
+   * True if a disposable host returns. It takes over no other host's record.
+   *
+   * @generated from field: bool returns = 13;
+   */
+  returns: boolean;
+
+  /**
+   * True to only find out whether the request would be refused.
+   *
+   * @generated from field: bool dry_run = 14;
+   */
+  dryRun: boolean;
 };
 
 /**
@@ -481,7 +559,7 @@ export type EnrolWorkloadRequest = Message<"ringwall.v1.EnrolWorkloadRequest"> &
  * Use `create(EnrolWorkloadRequestSchema)` to create a new message.
  */
 export const EnrolWorkloadRequestSchema: GenMessage<EnrolWorkloadRequest> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_identity, 10);
+  messageDesc(file_ringwall_v1_identity, 11);
 
 /**
  * Response to EnrolWorkloadRequest.
@@ -497,11 +575,18 @@ export type EnrolWorkloadResponse = Message<"ringwall.v1.EnrolWorkloadResponse">
   error?: ApiError | undefined;
 
   /**
-   * REGISTRY revision that contains the change.
+   * REGISTRY revision that contains the change. In a dry run, 0 if there is no such workload.
    *
    * @generated from field: uint64 revision = 2;
    */
   revision: bigint;
+
+  /**
+   * WorkloadRecord.disposable.
+   *
+   * @generated from field: ringwall.v1.Disposable disposable = 3;
+   */
+  disposable?: Disposable | undefined;
 };
 
 /**
@@ -509,7 +594,7 @@ export type EnrolWorkloadResponse = Message<"ringwall.v1.EnrolWorkloadResponse">
  * Use `create(EnrolWorkloadResponseSchema)` to create a new message.
  */
 export const EnrolWorkloadResponseSchema: GenMessage<EnrolWorkloadResponse> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_identity, 11);
+  messageDesc(file_ringwall_v1_identity, 12);
 
 /**
  * Revokes a workload's agent: no key may act for the workload, and it is removed from all peer
@@ -538,7 +623,7 @@ export type RevokeAgentRequest = Message<"ringwall.v1.RevokeAgentRequest"> & {
  * Use `create(RevokeAgentRequestSchema)` to create a new message.
  */
 export const RevokeAgentRequestSchema: GenMessage<RevokeAgentRequest> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_identity, 12);
+  messageDesc(file_ringwall_v1_identity, 13);
 
 /**
  * Response to RevokeAgentRequest.
@@ -580,7 +665,7 @@ export type RevokeAgentResponse = Message<"ringwall.v1.RevokeAgentResponse"> & {
  * Use `create(RevokeAgentResponseSchema)` to create a new message.
  */
 export const RevokeAgentResponseSchema: GenMessage<RevokeAgentResponse> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_identity, 13);
+  messageDesc(file_ringwall_v1_identity, 14);
 
 /**
  * Asks whether the registrar has applied every revocation that a restore removed from REGISTRY.
@@ -601,7 +686,7 @@ export type CheckRevocationsRequest = Message<"ringwall.v1.CheckRevocationsReque
  * Use `create(CheckRevocationsRequestSchema)` to create a new message.
  */
 export const CheckRevocationsRequestSchema: GenMessage<CheckRevocationsRequest> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_identity, 14);
+  messageDesc(file_ringwall_v1_identity, 15);
 
 /**
  * Response to CheckRevocationsRequest.
@@ -630,7 +715,7 @@ export type CheckRevocationsResponse = Message<"ringwall.v1.CheckRevocationsResp
  * Use `create(CheckRevocationsResponseSchema)` to create a new message.
  */
 export const CheckRevocationsResponseSchema: GenMessage<CheckRevocationsResponse> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_identity, 15);
+  messageDesc(file_ringwall_v1_identity, 16);
 
 /**
  * Asks a Kubernetes cluster which pod a token belongs to. The registrar that received the join
@@ -652,7 +737,7 @@ export type ReviewPodRequest = Message<"ringwall.v1.ReviewPodRequest"> & {
  * Use `create(ReviewPodRequestSchema)` to create a new message.
  */
 export const ReviewPodRequestSchema: GenMessage<ReviewPodRequest> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_identity, 16);
+  messageDesc(file_ringwall_v1_identity, 17);
 
 /**
  * Response to ReviewPodRequest.
@@ -694,5 +779,5 @@ export type ReviewPodResponse = Message<"ringwall.v1.ReviewPodResponse"> & {
  * Use `create(ReviewPodResponseSchema)` to create a new message.
  */
 export const ReviewPodResponseSchema: GenMessage<ReviewPodResponse> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_identity, 17);
+  messageDesc(file_ringwall_v1_identity, 18);
 

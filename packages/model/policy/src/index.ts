@@ -133,7 +133,13 @@ export {
 } from "./finding.ts";
 export { Interner } from "./interner.ts";
 export { findLockedOutWorkloads } from "./inventory/closed.ts";
-export { editUnit, newUnit, ownUnitName, type UnitEdit } from "./inventory/edit-unit.ts";
+export {
+  editUnit,
+  newSelectorUnit,
+  newUnit,
+  ownUnitName,
+  type UnitEdit,
+} from "./inventory/edit-unit.ts";
 export {
   type EffectiveWorkload,
   effectiveMode,
@@ -144,6 +150,7 @@ export {
   indexInventory,
   type Origin,
   overlaidLabels,
+  unitsOf,
   type WorkloadRole,
   workloadRoles,
 } from "./inventory/effective.ts";
@@ -210,6 +217,7 @@ export {
   hasQuarantineLabels,
   isEnforcedUntilRelease,
   isQuarantineLabel,
+  modeAfterRelease,
   modeEdit,
   QUARANTINE_LABEL,
   releaseEdit,

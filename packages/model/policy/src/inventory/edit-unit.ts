@@ -1,8 +1,8 @@
-import { type Document, isMap } from "yaml";
+import { type Document, isMap, stringify } from "yaml";
 import { editYaml } from "../documents/edit-yaml.ts";
 import type { Configuration, ModeName } from "../model.ts";
 
-/** Changes to the inventory document (unit) that names a single workload. */
+/** Changes to an inventory document (unit). */
 export interface UnitEdit {
   readonly labels?: Readonly<Record<string, string>>;
   readonly removeLabels?: readonly string[];
@@ -36,6 +36,11 @@ function dropEmptyLabels(document: Document): void {
 /** Returns the YAML of a new inventory document for one workload. */
 export function newUnit(name: string, workload: string): string {
   return `kind: Inventory\nname: ${name}\nworkload: ${workload}\n`;
+}
+
+/** Returns the YAML of a new inventory document for a selector. */
+export function newSelectorUnit(name: string, selector: string): string {
+  return stringify({ kind: "Inventory", name, selector }, { lineWidth: 0 });
 }
 
 /** Returns the name of the inventory document that names a workload, or the name for a new one. */

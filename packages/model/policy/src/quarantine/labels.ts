@@ -38,6 +38,12 @@ export function modeEdit(mode: ModeName): UnitEdit {
   return { mode, removeLabels: [PREVIOUS_MODE_LABEL] };
 }
 
+/** Returns the mode that a workload's own unit sets, apart from a quarantine's. */
+export function modeAfterRelease(own: InventorySpec): ModeName | undefined {
+  const { mode = own.mode, removeMode } = releaseEdit(own);
+  return removeMode === true ? undefined : mode;
+}
+
 /** True if a release takes the mode `enforced` out of a workload's own unit. */
 export function isEnforcedUntilRelease(own: InventorySpec): boolean {
   const { mode, removeMode } = releaseEdit(own);
@@ -66,11 +72,10 @@ export function differOnlyInQuarantineLabels(
   const contentOf = (unit: InventorySpec | undefined): string => {
     if (unit === undefined) return "";
     const { workload, selector, description, outbounds } = unit;
-    const { mode = unit.mode, removeMode } = releaseEdit(unit);
     const labels = Object.entries(unit.labels ?? {}).filter(
       ([key]) => !QUARANTINE_LABELS.includes(key),
     );
-    const ownMode = ignoreMode || removeMode === true ? undefined : mode;
+    const ownMode = ignoreMode ? undefined : modeAfterRelease(unit);
     const fields = [selector, description, outbounds, ownMode, ...labels];
     return fields.every((field) => field === undefined) ? "" : JSON.stringify([workload, fields]);
   };

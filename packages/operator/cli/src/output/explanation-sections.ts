@@ -10,6 +10,7 @@ import {
   type OpenPorts,
   summaryText,
   type VerdictGroup,
+  type WholeAnswer,
 } from "@ringwall/client";
 import { formatExplanation } from "./explanation.ts";
 import { foldLine } from "./fold-line.ts";
@@ -142,4 +143,14 @@ export function draftLines({ paint, columns }: Layout, draft: AllowDraft | undef
     "",
     ...verbatim(yaml),
   ];
+}
+
+/** Says where the ends' modes come from. The verdict has already named a default mode. */
+export function modeSourceLines({ paint, columns }: Layout, modes: WholeAnswer["modes"]): string[] {
+  return modes
+    .filter(({ source }) => source !== "default")
+    .flatMap(({ workload, mode, source }) =>
+      foldLine(`the mode ${mode} of ${workload} comes from ${source}`, columns, 2),
+    )
+    .map((line) => paint.dim(line));
 }

@@ -1,12 +1,14 @@
 /** All that `explain` says about a question: the verdicts, the rules behind them, and a draft. */
 import { type ConnectionVerdict, policyTitle, ruleLabel } from "@ringwall/analysis";
 import { type Configuration, isClusterRuleset, type RulesetSpec } from "@ringwall/policy";
-import { readFleet } from "../fleet/fleet.ts";
+import { type FleetSnapshot, readFleet } from "../fleet/fleet.ts";
+import { originText } from "../fleet/inventory-view.ts";
 import type { Operator } from "../operator.ts";
 import { type CommittedRule, readDecidingRules } from "./deciding-rules.ts";
 import { type AllowDraft, draftFor } from "./draft.ts";
 import type { Explanation, QuestionText } from "./explain-question.ts";
 import { readExplanation } from "./read-explanation.ts";
+import { verdictEnds } from "./verdict-ends.ts";
 import { GROUPS_SHOWN } from "./verdict-groups.ts";
 
 /** `allowed` is true if every connection passes, and `mayPass` if only some do or may. */
@@ -22,6 +24,15 @@ export interface WholeAnswer {
   readonly titled: ReadonlySet<string>;
   readonly deciding: readonly CommittedRule[];
   readonly draft: AllowDraft | undefined;
+  /** Where the modes of the ends come from. */
+  readonly modes: readonly ModeSource[];
+}
+
+/** A workload's mode, and what has set it. */
+export interface ModeSource {
+  readonly workload: string;
+  readonly mode: string;
+  readonly source: string;
 }
 
 /** Reads the fleet, and answers a question. Throws OperatorError. */
@@ -45,7 +56,22 @@ export async function readAnswer(operator: Operator, text: QuestionText): Promis
     ),
     deciding: await readDecidingRules(operator, fleet, examples.slice(0, GROUPS_SHOWN)),
     draft: draftFor(configuration, model, explanation),
+    modes: findModeSources(fleet, explanation),
   };
+}
+
+function findModeSources(fleet: FleetSnapshot, { groups }: Explanation): ModeSource[] {
+  const ends = groups
+    .slice(0, GROUPS_SHOWN)
+    .flatMap(({ example }) => (example ? verdictEnds(example, example.to) : []));
+  const ids = new Set(ends.map(({ workload }) => workload));
+  return fleet.workloads
+    .filter(({ workload }) => ids.has(workload.id))
+    .map(({ workload, mode, modeOrigin }) => ({
+      workload: workload.id,
+      mode,
+      source: originText(fleet, modeOrigin, ""),
+    }));
 }
 
 function overallVerdict({ groups, isSingle }: Explanation): OverallVerdict {

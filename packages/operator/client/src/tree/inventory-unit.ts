@@ -20,8 +20,12 @@ export interface OwnUnit {
  * goes into the environment layer, because a workload belongs to one environment.
  */
 export function ownUnit(tree: LiveTree, configuration: Configuration, workload: string): OwnUnit {
-  const spec = configuration.inventory.find((unit) => unit.workload === workload);
-  const name = ownUnitName(configuration, workload);
+  return namedUnit(tree, configuration, ownUnitName(configuration, workload));
+}
+
+/** Finds an inventory document by its name. A new one goes into the environment layer. */
+export function namedUnit(tree: LiveTree, configuration: Configuration, name: string): OwnUnit {
+  const spec = configuration.inventory.find((unit) => unit.name === name);
   const path = inventoryPath(name);
   const file = spec === undefined ? undefined : effectiveFile(tree, path);
   return { name, layer: file?.layer ?? "environment", path, file, spec };

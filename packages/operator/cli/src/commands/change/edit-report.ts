@@ -9,7 +9,8 @@ export function editReport(
   done: string,
   more: Report["data"] = {},
 ): Report {
-  const { puts, dryRun } = change;
+  const { dryRun } = change;
+  const puts = [...change.puts, ...change.removals];
   const data = { changed: puts.map(({ layer, path }) => `${layer}/${path}`), ...more };
   if (dryRun)
     return { data, lines: [`would have ${done}: ${count(puts.length, "document")} to write`] };

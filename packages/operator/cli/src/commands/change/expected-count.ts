@@ -1,5 +1,12 @@
 import { OperatorError } from "@ringwall/basics";
 import { count } from "@ringwall/client";
+import { Option } from "commander";
+import { readCount } from "../shared/options.ts";
+
+/** `--expect`, which confirms a selector. */
+export function expectOption(description: string): Option {
+  return new Option("--expect <count>", description).argParser(readCount);
+}
 
 /**
  * Checks `--expect` against the workloads that a selector matched. Throws OperatorError `usage`,

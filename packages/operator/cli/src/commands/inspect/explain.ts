@@ -12,6 +12,7 @@ import {
   decidingRuleLines,
   draftLines,
   groupLines,
+  modeSourceLines,
   openPortLines,
   questionNoteLines,
 } from "../../output/explanation-sections.ts";
@@ -98,7 +99,7 @@ async function explain(
     ...text,
     interface: options.interface,
   });
-  const { explanation, overall, descriptions, titled, deciding, draft } = answer;
+  const { explanation, overall, descriptions, titled, deciding, draft, modes } = answer;
   warnIfClusterHeld(out, answer.configuration);
   const { question, groups, notes, isSingle, open } = explanation;
   const asked = {
@@ -121,9 +122,12 @@ async function explain(
     ...(notes.length > 0 && { questionNotes: notes }),
     ...(deciding.length > 0 && { decidingRules: deciding }),
     ...(draft && { draft }),
+    ...(modes.length > 0 && { modes }),
   };
   out.result(document, () => {
-    if (open) return [...openPortLines(out, asked, open), ...questionNoteLines(out, notes)];
+    const sources = modeSourceLines(out, modes);
+    if (open)
+      return [...openPortLines(out, asked, open), ...questionNoteLines(out, notes), ...sources];
     const sections = [
       single
         ? [
@@ -133,6 +137,7 @@ async function explain(
         : groupLines(out, asked, explanation),
       descriptionLines([...descriptions].filter(([name]) => !titled.has(name))),
       decidingRuleLines(out, deciding),
+      sources,
       draftLines(out, draft),
     ];
     return sections.flatMap((lines, at) =>

@@ -4,12 +4,19 @@ export {
   requireAccepted,
   type SourceLocator,
 } from "./commit/accepted.ts";
-export { type ChangeDraft, type CommitOptions, namedOf, toChange } from "./commit/draft.ts";
+export {
+  type ChangeDraft,
+  type CommitOptions,
+  namedOf,
+  toChange,
+  withDriftReason,
+} from "./commit/draft.ts";
 export { makeChange, type Outcome } from "./commit/make-change.ts";
 export type { Access, ChangeContext } from "./context.ts";
 export { formatFindingCounts } from "./finding-counts.ts";
 export { Checkout } from "./git/checkout.ts";
 export { findRevertedCommits, readReverts } from "./git/reverted-commits.ts";
+export { type GroupMode, planGroupMode } from "./modes/group-mode.ts";
 export { readLiveRepos, readOwners } from "./owners/applied-repos.ts";
 export { foreignLines } from "./owners/authority.ts";
 export { indexDigests, splitKey } from "./owners/file-keys.ts";

@@ -66,7 +66,13 @@ export { findClosedToNewNodes } from "./cluster-paths/new-nodes.ts";
 export * from "./explain/index.ts";
 export { type MatchedRule, type VerdictEnd, verdictEnds } from "./explain/verdict-ends.ts";
 export * from "./filter/index.ts";
-export { type Admission, admitWorkload, deregisterWorkload } from "./fleet/admit-workload.ts";
+export {
+  type Admission,
+  admitWorkload,
+  deregisterWorkload,
+  type Retirement,
+  retireWorkload,
+} from "./fleet/admit-workload.ts";
 export {
   type FleetSnapshot,
   findWorkload,
@@ -87,7 +93,7 @@ export {
   workloadDetail,
   workloadViews,
 } from "./fleet/inventory-view.ts";
-export { mayLogIn } from "./fleet/login.ts";
+export { findLogins } from "./fleet/login.ts";
 export {
   fileBackendText,
   findNotEnforcing,
@@ -267,7 +273,7 @@ export {
   readConfigTree,
 } from "./tree/config-tree.ts";
 export { findHiddenChanges, findUncoveredFiles } from "./tree/hidden-changes.ts";
-export { type OwnUnit, ownUnit, unitPut } from "./tree/inventory-unit.ts";
+export { namedUnit, type OwnUnit, ownUnit, unitPut } from "./tree/inventory-unit.ts";
 export { type LayerName, type LiveFile, layerName, wireLayer } from "./tree/live-file.ts";
 export {
   effectiveFile,

@@ -20,6 +20,20 @@ describe("readCsvHosts", () => {
     });
   });
 
+  it.each([
+    "Name,Source IP,Destination IP,Protocol,Port,Action",
+    "Source;Destination;Service",
+    "Name,Direction,IpProtocol,FromPort,ToPort,CidrIp",
+  ])("refuses the firewall rules %s", (header) => {
+    expect(() => read([header])).toThrow("hosts.csv:1: these are the columns of firewall rules");
+  });
+
+  it("reads hosts that have a source, a port and a protocol", () => {
+    const rows = ["Name,Source,Port,Protocol", "a,cmdb,22,ssh"];
+    expect(read(rows, { nameColumn: "Name" }).hosts).toHaveLength(1);
+    expect(read([`${rows[0]},IP`, `${rows[1]},10.0.0.1`]).hosts).toHaveLength(1);
+  });
+
   it("reads several addresses from a cell, and counts the lines inside quotes", () => {
     const { hosts } = read(["host,ip", 'a,"10.0.0.1', 'fd00::1; 10.0.0.2"', "b,DHCP", "c,N/A"]);
     expect(hosts).toMatchObject([

@@ -61,13 +61,20 @@ export const frozen: Check = ({ modes }, { expectFrozen = 0 }) => {
 /** Refuses to remove a host that is connected, or can still log in. */
 export const members: Check = ({ members: hosts = [] }, { override }) =>
   (override ? [] : hosts).map(({ id, isConnected }) => {
-    const state = isConnected ? "is connected" : "can still log in";
+    const [state, reason, hint] = isConnected
+      ? [
+          "is connected",
+          "Deny rules forget a removed host, although it still runs.",
+          "stop that machine first",
+        ]
+      : [
+          "can still log in",
+          "Only the root keys can end its login, and only while it is registered.",
+          "name their directory with --keys",
+        ];
     return new OperatorError("refused", `${id} ${state}; nothing was written`, {
-      lines: [
-        "Deny rules forget a removed host, and its login can no longer be revoked.",
-        "To remove it all the same, add --override REASON.",
-      ],
-      hint: `revoke it first, with the root keys: ringwall agent revoke ${id} --keys KEYS`,
+      lines: [reason],
+      hint: `${hint}, or add --override REASON`,
     });
   });
 

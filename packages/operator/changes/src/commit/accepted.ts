@@ -28,6 +28,7 @@ export function requireAccepted(outcome: CommitOutcome, locate: SourceLocator): 
       const message = `refused: ${formatFindingCounts(findings)}; nothing was written`;
       throw (
         guardRefusalOf(findings) ??
+        liveEditRefusalOf(findings) ??
         new OperatorError("invalid", message, {
           findings,
           ...(isTested && { hint: OVERRIDE_HINT }),
@@ -35,6 +36,16 @@ export function requireAccepted(outcome: CommitOutcome, locate: SourceLocator): 
       );
     }
   }
+}
+
+function liveEditRefusalOf(findings: readonly FindingLine[]): OperatorError | undefined {
+  if (!findings.some(({ rule }) => rule === "live-edit")) return undefined;
+  const reason = "this would undo labels or modes that were changed live";
+  return new OperatorError("refused", `${reason}; nothing was written`, {
+    reason,
+    findings,
+    hint: "add them to your files, or overwrite them with --allow-drift REASON",
+  });
 }
 
 /** Returns the flow guard's refusal, if nothing else has rejected a commit. */

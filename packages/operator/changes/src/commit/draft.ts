@@ -60,6 +60,11 @@ export function toChange(
   };
 }
 
+/** Adds the reason of `--allow-drift` to a commit's message. */
+export function withDriftReason(message: string, reason: string | undefined): string {
+  return reason === undefined ? message : `${message} (drift allowed: ${reason})`;
+}
+
 /** Returns the documents that a command names. A change without any names all. */
 export function namedOf({ named, change }: ChangeDraft): NamedDocuments {
   const paths = new Set([...change.puts, ...change.removals].map(({ path }) => path));

@@ -4,12 +4,12 @@ import {
   Comparison,
   checkListedFlowImpact,
   countTests,
+  findLogins,
   fleetTestFindings,
   type GuardSetting,
   isRevoked,
   labelChangeSides,
   mayDenyFlows,
-  mayLogIn,
   type RegistryEdit,
   readConfigTree,
   tryListStatus,
@@ -27,6 +27,8 @@ export interface RegistryDraft extends RegistryEdit {
   readonly records: readonly WorkloadRecord[];
   /** True if the removed workloads are known not to run any more, so that neither they nor their flows count. */
   readonly areGone?: boolean;
+  /** True if the removed hosts' logins are ended first. */
+  readonly endsLogins?: boolean;
 }
 
 /**
@@ -41,11 +43,11 @@ export async function checkRegistryEdit(
   const { written, removed } = draft;
   if (written.length + removed.length === 0) return [];
   // This refusal needs no rules, so it must not wait for them.
-  const member = firstRefusal(
-    findRefusals({ members: await findMembers(context, draft) }, options),
-  );
+  const { members, stopped } = await findMembers(context, draft);
+  const member = firstRefusal(findRefusals({ members }, options));
   if (member !== undefined) throw member;
-  const verdicts = await readVerdicts(context, draft).catch((error: unknown): ChangeFacts => {
+  const gone = new Set(draft.areGone ? removed : stopped);
+  const verdicts = await readVerdicts(context, draft, gone).catch((error: unknown): ChangeFacts => {
     if (!(error instanceof OperatorError) || error.code === "interrupted") throw error;
     const message = `could not run the connection tests: ${error.message}`;
     if (!options.override)
@@ -61,11 +63,14 @@ export async function checkRegistryEdit(
   return (verdicts.tests ?? []).map((finding) => ({ ...finding, warning: true }));
 }
 
-/** A guest has neither a session nor a login of its own. */
+/**
+ * Finds the removed hosts that are still part of the fleet, and those whose agent has stopped. A guest
+ * has neither a session nor a login of its own.
+ */
 async function findMembers(
   context: ChangeContext,
-  { records, removed, areGone }: RegistryDraft,
-): Promise<NonNullable<ChangeFacts["members"]>> {
+  { records, removed, areGone, endsLogins }: RegistryDraft,
+): Promise<{ members: NonNullable<ChangeFacts["members"]>; stopped: string[] }> {
   const gone = new Set(areGone ? [] : removed);
   const hosts = records.filter(({ id, host }) => gone.has(id) && host === "");
   const leased = hosts.filter((each) => each.leased && !isRevoked(each)).map(({ id }) => id);
@@ -75,12 +80,21 @@ async function findMembers(
     statuses?.flatMap(({ workload, state }) => (state === AgentState.OFFLINE ? [] : workload)) ??
       leased,
   );
-  return hosts
-    .filter((each) => connected.has(each.id) || mayLogIn(each, records))
-    .map(({ id }) => ({ id, isConnected: connected.has(id) }));
+  const keepLogin = new Set(endsLogins ? [] : findLogins(hosts, records));
+  return {
+    members: hosts
+      .filter(({ id }) => connected.has(id) || keepLogin.has(id))
+      .map(({ id }) => ({ id, isConnected: connected.has(id) })),
+    stopped: leased.filter((id) => !connected.has(id)),
+  };
 }
 
-async function readVerdicts(context: ChangeContext, draft: RegistryDraft): Promise<ChangeFacts> {
+/** The flows of the `gone` workloads have ended, so the change cuts none of them. */
+async function readVerdicts(
+  context: ChangeContext,
+  draft: RegistryDraft,
+  gone: ReadonlySet<string>,
+): Promise<ChangeFacts> {
   const operator = await context.operator();
   const { records } = draft;
   const base = await readConfigTree(operator);
@@ -95,7 +109,8 @@ async function readVerdicts(context: ChangeContext, draft: RegistryDraft): Promi
   const { tree, workloads } = sides;
   const after = workloadsAfter(workloads, draft);
   const failed = countTests(tree) === 0 ? [] : fleetTestFindings(tree, workloads, after);
-  const running = draft.areGone ? workloadsAfter(workloads, { ...draft, removed: [] }) : after;
+  const removed = draft.removed.filter((id) => !gone.has(id));
+  const running = gone.size > 0 ? workloadsAfter(workloads, { ...draft, removed }) : after;
   return {
     tests: wireFindings(failed, () => undefined),
     flows:

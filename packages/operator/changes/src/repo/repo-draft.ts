@@ -2,7 +2,7 @@
 import { Comparison, type LiveTree, type NamedDocuments } from "@ringwall/client";
 import { type Ledger, sortPaths, writeLedger } from "@ringwall/declared";
 import type { ChangeFacts, CheckOptions } from "../checks/facts.ts";
-import type { ChangeDraft } from "../commit/draft.ts";
+import { type ChangeDraft, withDriftReason } from "../commit/draft.ts";
 import type { ChangeContext } from "../context.ts";
 import { readReverts } from "../git/reverted-commits.ts";
 import { asOperatorError } from "./failure.ts";
@@ -109,14 +109,13 @@ async function repoChange(
   const message = options.message ?? (await checkout?.subject()) ?? `apply ${gateway}`;
   const overridden = (isEmptied(planned) && "emptied") || (isHidden && "hidden by an overlay");
   const reason = overridden && options.override ? ` (${overridden}: ${options.override})` : "";
-  const why = options.allowDrift === undefined ? "" : ` (drift allowed: ${options.allowDrift})`;
   const ledger = await asOperatorError("", () =>
     writeLedger(nextLedger(planned, runIdAfter(head))),
   );
   return {
     base: baseOf(planned),
     ...change,
-    message: `${message}${why}${reason}`,
+    message: `${withDriftReason(message, options.allowDrift)}${reason}`,
     ledger: ledger.bytes,
     repo: gateway,
     formerRepo: formerRepo === gateway ? "" : formerRepo,

@@ -82,7 +82,7 @@ export const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
   "keys rotate role": ["keys renderer"],
   "keys rotate tls": ["keys"],
   "workload admit": ["web-3 role=web env=prod"],
-  "workload deregister": ["web-3"],
+  "workload deregister": ["web-3", "role=batch --expect 12"],
   "import kubernetes": ["-f pods.json --dry-run"],
   "import csv": ["hosts.csv --labels role,env"],
   "import ansible": ["inventory.ini --vars role,env"],

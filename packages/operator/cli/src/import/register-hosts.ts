@@ -88,6 +88,8 @@ function findConflict(
   if (existing?.source === WorkloadSource.KUBERNETES) {
     return [errorAt(host, "conflict", host.id, "a Kubernetes pod has this id; rename the host")];
   }
+  if (existing?.disposable !== undefined && differInLabels(existing.labels, host.labels))
+    return [errorAt(host, "conflict", host.id, "is disposable, so its labels come from its token")];
   const lost = replace ? [] : missingLabels(existing?.labels ?? {}, host.labels);
   const message = `would lose ${lost.join(" ")}; confirm with --replace`;
   return lost.length === 0 ? [] : [errorAt(host, "conflict", host.id, message)];
@@ -98,6 +100,10 @@ function missingLabels(labels: Host["labels"], other: Host["labels"]): string[] 
   return Object.entries(labels)
     .filter(([key, value]) => other[key] !== value)
     .map(([key, value]) => `${key}=${value}`);
+}
+
+function differInLabels(a: Host["labels"], b: Host["labels"]): boolean {
+  return missingLabels(a, b).length + missingLabels(b, a).length > 0;
 }
 
 function planWrite(
@@ -116,10 +122,9 @@ function planWrite(
     const message = `ignored ${unknown.join(" ")}: an agent or another import sets this host's addresses`;
     findings.push(warningAt(host, "address", host.id, message));
   }
-  const setsAddresses = differs && host.addresses.length > 0 && !hasOtherSource;
-  const setsLabels =
-    missingLabels(host.labels, existing.labels).length > 0 ||
-    missingLabels(existing.labels, host.labels).length > 0;
+  const isOutdated = differs || !existing.yieldsAddresses;
+  const setsAddresses = isOutdated && host.addresses.length > 0 && !hasOtherSource;
+  const setsLabels = differInLabels(host.labels, existing.labels);
   return setsAddresses || setsLabels ? [{ host, existing, setsAddresses }] : [];
 }
 
@@ -138,6 +143,7 @@ async function send(
     labels,
     source: WorkloadSource.INVENTORY,
     addresses: [...host.addresses],
+    yieldsAddresses: true,
     outbounds: existing?.outbounds ?? [],
     attributes: existing?.attributes ?? {},
     draining: existing?.draining ?? false,

@@ -49,6 +49,10 @@ export interface Change {
   readonly formerRepo?: string;
   /** The first commit of that repo's Git history. */
   readonly gitRoot?: string;
+  /** True if the documents come from a user's files, which must not undo the edits of `label` and `mode`. */
+  readonly appliesFiles?: boolean;
+  /** True to undo those all the same. */
+  readonly overwritesEdits?: boolean;
   /** For a rollback, the id of the commit whose tree it restores. */
   readonly restores?: Uint8Array;
 }

@@ -115,6 +115,8 @@ export async function prepareCommitRequest(
     repo: change.repo ?? "",
     formerRepo: change.formerRepo ?? "",
     gitRoot: change.gitRoot ?? "",
+    appliesFiles: change.appliesFiles === true,
+    overwritesEdits: change.overwritesEdits === true,
     restores: change.restores ?? new Uint8Array(),
     confirmWithinMs: BigInt(change.confirmWithinMs ?? 0),
     confirms: change.confirms ?? new Uint8Array(),

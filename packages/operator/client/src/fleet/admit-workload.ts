@@ -44,7 +44,31 @@ export async function admitWorkload(operator: Operator, admission: Admission): P
   return unwrapResponse("workload.admit", answer).revision;
 }
 
-/** Removes a workload, and returns the registry revision, or 0 if there was none. Throws OperatorError. */
+/** The outcome of `retireWorkload`. */
+export interface Retirement {
+  /** The registry revision, or 0 if there was no such workload. */
+  readonly revision: bigint;
+  /** The names of the Inventories that were deleted, or lost what no repo declares. */
+  readonly removed: readonly string[];
+  /** The names of those that still name the id, because a repo declares them. */
+  readonly declared: readonly string[];
+}
+
+/** Removes a workload, after the labels and the mode that it was given by its id. Throws OperatorError. */
+export async function retireWorkload(
+  operator: Operator,
+  id: string,
+  override = "",
+): Promise<Retirement> {
+  const request = { id, override, retires: true };
+  const answer = await operator.call("workload.deregister", request, {
+    partition: partitionOf(id),
+  });
+  const { revision, documents } = unwrapResponse("workload.deregister", answer);
+  return { revision, removed: documents?.removed ?? [], declared: documents?.declared ?? [] };
+}
+
+/** Removes only a workload's record, and returns the registry revision, or 0 if there was none. Throws OperatorError. */
 export async function deregisterWorkload(
   operator: Operator,
   id: string,

@@ -1,14 +1,22 @@
 import type { WorkloadRecord } from "@ringwall/wire";
 
 /**
- * True if NATS may accept a key that only this host has or had. `records` is the whole registry. A key
- * that another workload uses is left out, because it must stay valid.
+ * Returns the ids of those `hosts` that have or had a key which NATS may accept. `records` is the whole
+ * registry. A key that a workload outside `hosts` uses is left out, because it must stay valid.
  */
-export function mayLogIn(record: WorkloadRecord, records: Iterable<WorkloadRecord>): boolean {
-  const own = new Set([...record.keys, ...record.revokedKeys]);
+export function findLogins(
+  hosts: readonly WorkloadRecord[],
+  records: Iterable<WorkloadRecord>,
+): string[] {
+  const ids = new Set(hosts.map(({ id }) => id));
+  const own = new Set(hosts.flatMap(keysOf));
   for (const { id, keys, revokedKeys, isLoginRevoked } of records) {
-    if (id !== record.id) for (const key of keys) own.delete(key);
+    if (!ids.has(id)) for (const key of keys) own.delete(key);
     if (isLoginRevoked) for (const key of revokedKeys) own.delete(key);
   }
-  return own.size > 0;
+  return hosts.filter((host) => keysOf(host).some((key) => own.has(key))).map(({ id }) => id);
+}
+
+function keysOf({ keys, revokedKeys }: WorkloadRecord): string[] {
+  return [...keys, ...revokedKeys];
 }

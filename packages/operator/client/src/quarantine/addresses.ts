@@ -105,9 +105,9 @@ export function withoutAddresses(
         {
           lines: [
             "Remove the address from that host, and repeat this command. If the host is",
-            "down, revoke and deregister it first. Its quarantine stays in force.",
+            "down, deregister it first. Its quarantine stays in force.",
           ],
-          hint: `for a revoked host: ringwall workload deregister ${workload}`,
+          hint: `for a host that is down: ringwall workload deregister ${workload}`,
         },
       );
     }

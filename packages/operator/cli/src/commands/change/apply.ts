@@ -12,6 +12,7 @@ import {
   splitKey,
   toChange,
   uncheckedText,
+  withDriftReason,
 } from "@ringwall/changes";
 import {
   type Change,
@@ -139,11 +140,14 @@ async function apply(
     session.out.warn(uncheckedText({ reason: NO_GIT }));
     break;
   }
+  const subject = options.message ?? (await checkout?.subject());
   const drafted = {
     base: tree,
     puts,
     removals: [],
-    message: options.message ?? (await checkout?.subject()) ?? `apply ${options.file.join(" ")}`,
+    message: withDriftReason(subject ?? `apply ${options.file.join(" ")}`, options.allowDrift),
+    appliesFiles: true,
+    overwritesEdits: Boolean(options.allowDrift),
     ...(checkout === undefined ? {} : { revision: checkout.revision }),
   };
   const change = toChange(session, options, drafted);

@@ -79,12 +79,7 @@ describe("ringwall import csv", () => {
     const refused = await importFiles("csv", files, "--apply");
     expect(refused).toMatchObject({ code: 3, stdout: "" });
     expect(refused.stderr.match(/(?<=^h\.csv:)\d+: \S+/gm)).toEqual([
-      ...[
-        "1: warning[row]",
-        "6: error[host-name]",
-        "7: error[address]",
-        "8: error[label-collision]",
-      ],
+      ...["1: warning[row]", "6: error[host-name]", "7: error[address]", "8: error[label-value]"],
       ...["9: error[row]", "10: error[row]", "12: error[duplicate]", "14: error[duplicate]"],
     ]);
     const skipped = await importFiles("csv", files, "--skip-invalid");
@@ -236,7 +231,7 @@ describe.each(Object.entries(WRITERS))("exported values in %s", (name, write) =>
   });
 
   it.each([
-    [["C++", "C#", "go"], ["go"]],
+    [["R&D", "R/D", "go"], ["go"]],
     [["Mail Relay", "mail-relay", "Mail Relay"], ["mail-relay"]],
     [["mail-relay", "Mail Relay"], ["mail-relay"]],
   ])("are refused if they collide: %j", async (roles, kept) => {

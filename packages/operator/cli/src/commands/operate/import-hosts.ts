@@ -111,7 +111,10 @@ function addHostOptions(command: Command): Command {
     .option("--skip-invalid", "import the other hosts if some entries cannot be used")
     .option("--apply", "register the hosts instead of printing documents")
     .option("--replace", "with --apply or --repo, allow changing or removing labels of known hosts")
-    .option("--no-addresses", "ignore the file's addresses, so that the agents report them");
+    .option(
+      "--no-addresses",
+      "ignore the file's addresses, which otherwise hold until an agent reports",
+    );
   return addRegistryOptions(command);
 }
 

@@ -1,7 +1,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { OperatorError } from "@ringwall/basics";
 import { readPrefixes, timeText, unwrapResponse } from "@ringwall/client";
-import type { TokenRecord } from "@ringwall/wire";
+import { type TokenRecord, tokenState, usesOf } from "@ringwall/wire";
 import { Command, Option } from "commander";
 import { parseClusterUrl } from "../../connection/cluster-url.ts";
 import { findContext } from "../../connection/context.ts";
@@ -23,6 +23,8 @@ interface CreateOptions {
   readonly subnets: readonly string[];
   readonly services?: readonly string[];
   readonly agentsUrl?: string;
+  readonly replace?: true;
+  readonly disposable?: true;
 }
 
 export const KEY_PREFIX_LENGTH = 12;
@@ -45,8 +47,10 @@ export function tokenCommand(context: CommandContext): Command {
       "the only services that the hosts may serve: shop/api, 'shop/*' or none",
     )
     .option("--labels <labels...>", "key=value labels to give the workloads that join", [])
-    .option("--id <id>", "single workload id; can take over an existing workload")
+    .option("--id <id>", "single workload id; can take over a workload that has no agent")
     .option("--ids <patterns...>", "workload ids; a pattern with * admits only new workloads", [])
+    .option("--replace", "let a new machine take over an exact id from a host that has joined")
+    .option("--disposable", "remove the hosts when they shut down, or when their lease expires")
     .addOption(
       new Option("--uses <count>", "number of hosts that may join with the token")
         .default(1)
@@ -61,7 +65,7 @@ export function tokenCommand(context: CommandContext): Command {
       new Option(
         "--service-account <account>",
         "<namespace>/<name>: only its Kubernetes pods may join, any number, each for its own node",
-      ).conflicts(["id", "uses"]),
+      ).conflicts(["id", "uses", "replace", "disposable"]),
     )
     .option("--subnets <subnets...>", "subnets that must contain the hosts' addresses", [])
     .option("--agents-url <url>", "NATS URL for the hosts (default: the context's)")
@@ -74,7 +78,11 @@ export function tokenCommand(context: CommandContext): Command {
     .action((_options: unknown, command: Command) => withSession(context, command, list));
   token
     .command("revoke")
-    .summary("revoke a join token; joined hosts are not affected")
+    .summary("revoke a join token; joined hosts stay")
+    .description(
+      "Revokes a join token. The hosts that have joined with it stay, but a disposable one can no " +
+        "longer return after a reboot or a long outage.",
+    )
     .argument("<key>", "public key of the token, or its first characters")
     .action((key: string, _options: unknown, command: Command) =>
       withSession(context, command, (session) => revoke(session, key)),
@@ -113,6 +121,8 @@ async function create(session: Session, options: CreateOptions): Promise<void> {
       namespace: options.namespace ?? "",
       labels: set,
       ids,
+      replaces: options.replace === true,
+      disposable: options.disposable === true,
       uses: options.serviceAccount === undefined ? options.uses : 0,
       serviceAccount: options.serviceAccount ?? "",
       expiresUnixMs: BigInt(Date.now() + options.expires),
@@ -153,8 +163,10 @@ async function list(session: Session): Promise<void> {
     ...(token.allowedServices && { allowedServices: token.allowedServices.patterns }),
     uses: token.uses,
     serviceAccount: token.serviceAccount,
-    used: token.usedBy.length,
-    state: stateOf(token),
+    ...(token.replaces && { replaces: true }),
+    ...(token.disposable && { disposable: true }),
+    used: usesOf(token),
+    state: tokenState(token, Date.now()),
     expiresAt: new Date(Number(token.expiresUnixMs)).toISOString(),
   }));
   type Row = (typeof document)[number];
@@ -169,7 +181,7 @@ async function list(session: Session): Promise<void> {
       : out.table<Row>(
           [
             { title: "TOKEN", cell: (row) => row.key.slice(0, KEY_PREFIX_LENGTH) },
-            { title: "IDS", cell: (row) => row.ids.join(" "), flexible: true },
+            { title: "IDS", cell: idsText, flexible: true },
             { title: "LABELS", cell: (row) => labelText(row.labels), flexible: true },
             ...(document.some((row) => row.allowedServices) ? [services] : []),
             { title: "USED", cell: usedText, align: "right" },
@@ -210,8 +222,7 @@ function usedText({ used, uses }: { readonly used: number; readonly uses: number
   return uses === 0 ? "by pods" : `${used}/${uses}`;
 }
 
-function stateOf({ revoked, expiresUnixMs, uses, usedBy }: TokenRecord): string {
-  if (revoked) return "revoked";
-  if (Number(expiresUnixMs) <= Date.now()) return "expired";
-  return uses > 0 && usedBy.length >= uses ? "used up" : "open";
+function idsText(row: { ids: string[]; replaces?: boolean; disposable?: boolean }): string {
+  const kinds = [row.replaces && "(replaces)", row.disposable && "(disposable)"];
+  return [...row.ids, ...kinds].filter(Boolean).join(" ");
 }

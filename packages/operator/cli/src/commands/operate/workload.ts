@@ -1,20 +1,15 @@
 import { OperatorError } from "@ringwall/basics";
 import { checkRegistryEdit } from "@ringwall/changes";
-import {
-  admitWorkload,
-  deregisterWorkload,
-  listWorkloads,
-  missingWorkload,
-} from "@ringwall/client";
+import { admitWorkload, listWorkloads } from "@ringwall/client";
 import { isWorkloadId } from "@ringwall/wire";
 import { Command } from "commander";
 import { readServiceList, serviceListText } from "../../input/service-list.ts";
-import { readWorkloadName } from "../../input/workload-name.ts";
 import { type CommandContext, type Session, withSession } from "../../session.ts";
 import { readLabelChanges } from "../change/label.ts";
 import { showWarnings } from "../shared/commit-result.ts";
 import { addRegistryOptions, type RegistryOptions } from "../shared/options.ts";
 import { reportRegistryWrite } from "../shared/registry-result.ts";
+import { deregisterCommand } from "./deregister.ts";
 
 interface AdmitOptions extends RegistryOptions {
   readonly namespace?: string;
@@ -57,19 +52,7 @@ export function workloadCommand(context: CommandContext): Command {
     (id: string, labels: string[], options: AdmitOptions, command: Command) =>
       withSession(context, command, (session) => admit(session, id, labels, options)),
   );
-  const removing = workload
-    .command("deregister")
-    .summary("remove a workload and its endpoints")
-    .description(
-      "Removes a workload, so it is no longer a peer in any policy. Its agent keeps its last " +
-        "policy. If the workload returns, it continues with a higher version.\nA host " +
-        "that is connected or can still log in is refused: run `ringwall agent revoke` first.",
-    )
-    .argument("<id>", "workload id, or a pod's namespace/name", readWorkloadName);
-  addRegistryOptions(removing).action((id: string, options: RegistryOptions, command: Command) =>
-    withSession(context, command, (session) => deregister(session, id, options)),
-  );
-  return workload;
+  return workload.addCommand(deregisterCommand(context));
 }
 
 function checkId(id: string): void {
@@ -120,20 +103,5 @@ async function admit(
   await reportRegistryWrite(session, options, { revision, ids: [id], before: records }, document, [
     `admitted ${id}${host ? ` as a guest of ${host}` : ""}: registry revision ${revision}`,
     ...(services === undefined ? [] : [`may serve: ${serviceListText(services)}`]),
-  ]);
-}
-
-async function deregister(session: Session, id: string, options: RegistryOptions): Promise<void> {
-  checkId(id);
-  const operator = await session.operator();
-  const { workloads: records } = await listWorkloads(operator);
-  const removed = records.some((each) => each.id === id) ? [id] : [];
-  const warnings = await checkRegistryEdit(session, options, { records, written: [], removed });
-  const revision = await deregisterWorkload(operator, id, options.override);
-  if (revision === 0n) throw await missingWorkload(operator, id);
-  showWarnings(session, warnings);
-  const document = { workload: id, removed: true, revision, warnings };
-  await reportRegistryWrite(session, options, { revision, ids: [id], before: records }, document, [
-    `removed ${id}: registry revision ${revision}`,
   ]);
 }

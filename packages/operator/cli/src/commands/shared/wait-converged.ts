@@ -160,7 +160,7 @@ function hintFor(pending: readonly Lack[]): string {
     case "revoked":
       return (
         `a revoked host keeps its old rules; rejoin it with \`ringwall token create --id ${obstacle.host}\`, ` +
-        `or end its login with --keys and run \`ringwall workload deregister ${obstacle.host}\``
+        `or retire it with \`ringwall workload deregister ${obstacle.host}\``
       );
     case "no-agent":
       return `nothing is blocked on ${workload} until its agent joins; \`ringwall token create\` makes a join token`;

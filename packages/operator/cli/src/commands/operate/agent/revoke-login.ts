@@ -1,7 +1,7 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { OperatorError } from "@ringwall/basics";
-import { count, unwrapResponse } from "@ringwall/client";
+import { count, mapParallel, type Operator, unwrapResponse } from "@ringwall/client";
 import {
   accountOf,
   contextFile,
@@ -21,6 +21,29 @@ import { findContext } from "../../../connection/context.ts";
 import { distributeAccounts } from "../../../connection/distribute-accounts.ts";
 import { defaultKeysDirectories, requireRoot } from "../../../input/root-keys.ts";
 import type { Session } from "../../../session.ts";
+
+export const KEYS_HELP =
+  "keys directory with the root keys (default: ./keys, or else the one of `ringwall server init`)";
+
+/** Revokes a workload's agent in the registry, or notes that NATS refuses `refusedKeys`. Throws OperatorError. */
+export async function revokeAgent(
+  operator: Operator,
+  id: string,
+  refusedKeys: string[] = [],
+): Promise<RevokeAgentResponse> {
+  const place = { partition: partitionOf(id) };
+  return unwrapResponse(
+    "agent.revoke",
+    await operator.call("agent.revoke", { id, refusedKeys }, place),
+  );
+}
+
+/** Reads the root keys of this control plane. Throws OperatorError or KeysError. */
+export async function requireOwnRoot(session: Session, directory: string): Promise<Root> {
+  const root = await requireRoot(directory);
+  if (isOwn(session, root)) return root;
+  throw new OperatorError("usage", `${directory} has the keys of another control plane`);
+}
 
 /** Returns the first default keys directory that has the root keys of this control plane. */
 export async function findOwnKeys(session: Session): Promise<string | undefined> {
@@ -42,8 +65,7 @@ function isOwn({ globals }: Session, root: Root): boolean {
 
 /**
  * Revokes a revoked host's keys in NATS, which closes its connections, and notes that in its record.
- * Throws OperatorError or
- * KeysError unless every server refuses all of them.
+ * Throws OperatorError or KeysError unless every server refuses all of them.
  */
 export async function revokeLogin(
   session: Session,
@@ -51,13 +73,7 @@ export async function revokeLogin(
   id: string,
   { keys, sharedWith }: RevokeAgentResponse,
 ): Promise<void> {
-  const gateway = gatewayKey(directory);
-  // An operator can admit a workload with any public key. The gateways' key would cut off every host.
-  const own = keys.filter((key) => key !== gateway);
-  if (own.length > 0) {
-    await revokeKeys(session, directory, own);
-    await recordRefusal(session, id, own);
-  }
+  const own = await endLogins(session, directory, [id], keys);
   if (sharedWith.length > 0) {
     throw new OperatorError("refused", "other workloads use the same key", {
       lines: sharedWith,
@@ -72,6 +88,22 @@ export async function revokeLogin(
   }
 }
 
+/** Makes NATS refuse the keys of revoked hosts, and returns those keys. Throws OperatorError or KeysError. */
+export async function endLogins(
+  session: Session,
+  directory: string,
+  ids: readonly string[],
+  keys: readonly string[],
+): Promise<string[]> {
+  const gateway = gatewayKey(directory);
+  // An operator can admit a workload with any public key. The gateways' key would cut off every host.
+  const own = keys.filter((key) => key !== gateway);
+  if (own.length === 0) return own;
+  await revokeKeys(session, directory, own);
+  await mapParallel(ids, (id) => recordRefusal(session, id, own));
+  return own;
+}
+
 async function revokeKeys(
   session: Session,
   directory: string,
@@ -79,10 +111,7 @@ async function revokeKeys(
 ): Promise<void> {
   const { globals, out } = session;
   const context = findContext(globals);
-  const former = await requireRoot(directory);
-  if (!isOwn(session, former)) {
-    throw new OperatorError("usage", `${directory} has the keys of another control plane`);
-  }
+  const former = await requireOwnRoot(session, directory);
   const nowMs = Date.now();
   const { root, dropped } = withRevokedHostKeys(former, globals.prefix, keys, nowMs);
   const url = globals.natsUrl ?? readContext(contextFile(join(directory, "admin"))).url;
@@ -96,13 +125,8 @@ async function revokeKeys(
 
 /** Only warns on failure, because the login has ended all the same. */
 async function recordRefusal(session: Session, id: string, refusedKeys: string[]): Promise<void> {
-  const verb = "agent.revoke";
   try {
-    const operator = await session.operator();
-    unwrapResponse(
-      verb,
-      await operator.call(verb, { id, refusedKeys }, { partition: partitionOf(id) }),
-    );
+    await revokeAgent(await session.operator(), id, refusedKeys);
   } catch (error) {
     if (!(error instanceof OperatorError)) throw error;
     session.out.warn(`the registry does not know that the login has ended: ${error.message}`);

@@ -2,14 +2,12 @@ import { messageOf, OperatorError } from "@ringwall/basics";
 import {
   type ChangeProgress,
   count,
+  findLogins,
   type Lack,
   listWorkloads,
-  mayLogIn,
   missingWorkload,
   RegistryWatch,
-  unwrapResponse,
 } from "@ringwall/client";
-import { partitionOf } from "@ringwall/streams";
 import type { RevokeAgentResponse } from "@ringwall/wire";
 import { Command } from "commander";
 import { withKeyErrors } from "../../../input/key-errors.ts";
@@ -17,7 +15,7 @@ import { readWorkloadName } from "../../../input/workload-name.ts";
 import { type CommandContext, type Session, withSession } from "../../../session.ts";
 import { addWaitOptions, type WaitOptions } from "../../shared/options.ts";
 import { notConvergedError, waitConverged } from "../../shared/wait-converged.ts";
-import { findOwnKeys, revokeLogin } from "./revoke-login.ts";
+import { findOwnKeys, KEYS_HELP, revokeAgent, revokeLogin } from "./revoke-login.ts";
 
 interface RevokeOptions extends WaitOptions {
   readonly keys?: string;
@@ -52,10 +50,7 @@ export function agentRevokeCommand(context: CommandContext): Command {
         "removed its addresses from their rules. You can run the command again to check.",
     )
     .argument("<id>", "workload id", readWorkloadName)
-    .option(
-      "--keys <directory>",
-      "keys directory with the root keys (default: ./keys, or else the one of `ringwall server init`)",
-    );
+    .option("--keys <directory>", KEYS_HELP);
   return addWaitOptions(command).action((id: string, options: RevokeOptions, invoked: Command) =>
     withSession(context, invoked, (session) => revoke(session, id, options)),
   );
@@ -64,10 +59,7 @@ export function agentRevokeCommand(context: CommandContext): Command {
 async function revoke(session: Session, id: string, options: RevokeOptions): Promise<void> {
   const { out } = session;
   const operator = await session.operator();
-  const response = unwrapResponse(
-    "agent.revoke",
-    await operator.call("agent.revoke", { id }, { partition: partitionOf(id) }),
-  );
+  const response = await revokeAgent(operator, id);
   const { revision, sharedWith } = response;
   if (revision === 0n) throw await missingWorkload(operator, id);
   out.lines(out.json ? [] : [`${id} is revoked: registry revision ${revision}`]);
@@ -143,11 +135,14 @@ async function describeLogin(
     ({ workloads }) => workloads,
     () => [],
   );
-  if (records.some((record) => record.isLoginRevoked && !mayLogIn(record, records)))
+  if (
+    records.some(({ isLoginRevoked }) => isLoginRevoked) &&
+    findLogins(records, records).length === 0
+  )
     return { isRevoked: true, lines: ["NATS refuses its keys"] };
   const lines = [
     `${id} can still log in to NATS, because the root keys are not here.`,
-    "To end that, run this with them, before you deregister or rejoin the host:",
+    "To end that, run this with them, before you rejoin the host:",
     `  ringwall agent revoke ${id} --keys KEYS`,
   ];
   return { isRevoked: false, lines };

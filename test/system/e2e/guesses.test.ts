@@ -122,12 +122,37 @@ describe("a guessed command", { timeout: 120_000 }, () => {
     ["get policies", "12 rulesets"],
     ["get pods", "18 workloads"],
     ["label role=web tier=front", "+ inventory tier-front"],
+    ["flows --denied", /den/],
+    ["get rules --unused", /rule/],
+    ["token create --reusable --ttl 30d", /^rwj1\./],
+    ["diff 1 2", "label batch-1"],
   ])("%s prints a step that works", async (line, wanted) => {
     const { code, stderr } = await type(line);
     expect(code, stderr).not.toBe(0);
     const [, step] = /^→ .*: ringwall (.*)$/m.exec(stderr) ?? [];
     expect(step, stderr).toBeDefined();
     expect(await succeed(step)).toMatch(wanted);
+  });
+
+  it.each([
+    ["delete host web-2", "workload deregister web-2"],
+    ["workload rm web-2", "workload deregister web-2"],
+    ["agent uninstall", "agent down"],
+  ])("%s names a command that this example must not run", async (line, step) => {
+    expect((await type(line)).stderr).toContain(`: ringwall ${step}\n`);
+    await succeed(`${step} --help`);
+  });
+
+  it.each([
+    "{ kind: Host, name: a, address: 10.7.0.1 }",
+    "{ kind: Inventory, name: a, workload: a, address: 10.7.0.1 }",
+  ])("%s leads to the import", async (text) => {
+    const { stderr } = await type("apply -", withInput(text));
+    const [, step] = /`ringwall (import .*?)`/.exec(stderr.replace(/\s+/g, " ")) ?? [];
+    const imported = await type(step.replace("FILE", "-"), withInput("Hostname,IP\na,10.7.0.1\n"));
+    expect(imported.stderr).not.toContain("warning");
+    expect(await succeed("get workload a")).toContain("10.7.0.1");
+    await succeed("workload deregister a");
   });
 
   it("still gets a suggestion for a typo", async () => {

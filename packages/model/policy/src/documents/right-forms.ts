@@ -95,9 +95,11 @@ const OTHER_KINDS: Readonly<Record<string, DocumentKind>> = {
   route: "TrafficRoute",
   test: "ConnectionTests",
   group: "AddressGroup",
-  host: "Inventory",
-  workload: "Inventory",
 };
+
+/** No document registers a host. */
+const HOST_KINDS = ["host", "workload", "server", "machine"];
+const IMPORT_ADVICE = "register hosts and their addresses with `ringwall import csv FILE --apply`";
 
 /** Returns a key with a valid value, such as `ports: [8080]`. */
 export function rightForm(key: string): string {
@@ -146,6 +148,8 @@ function misplacedKeyAdvice(
     return "write name and all other keys at the top, beside kind";
   if (known.includes("rules") && [...SOURCE, "peers", "ports", "port", "services"].includes(key))
     return `it belongs in a rule, as in ${rightForm("rules")}`;
+  if (known.includes("workload") && ["address", "addresse", "ip"].includes(stem(key)))
+    return IMPORT_ADVICE;
   if (key === "protocol" && known.includes("ports"))
     return "write the protocol with each port, as in ports: [8080/tcp, 53/udp]";
   if (known.includes("peers")) {
@@ -164,6 +168,8 @@ export function adviseOnKind(written: string | undefined): string {
   if (written === undefined)
     return `key "kind" is missing or not text; write ${rightForm("kind")}, or another; ${known}`;
   const word = stem(written);
+  if (HOST_KINDS.includes(word))
+    return `unknown kind "${written}"; ${IMPORT_ADVICE}, or for labels alone write kind: Inventory`;
   const meant =
     kinds.find((kind) => stem(kind) === word) ??
     (Object.hasOwn(OTHER_KINDS, word) ? OTHER_KINDS[word] : undefined);

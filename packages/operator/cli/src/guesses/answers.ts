@@ -11,6 +11,8 @@ type Answer = readonly [purpose: string, ...args: string[]];
 /** Gets the words after the guess, up to the first option. */
 type Guess = (words: readonly string[]) => Answer;
 
+type Guesses = readonly (readonly [words: string, guess: Guess])[];
+
 const isFile = (word = "") => /\.(ya?ml|json)$/.test(word);
 const files = (words: readonly string[]) => (words.length > 0 ? words : ["FILE"]);
 
@@ -35,7 +37,9 @@ function printDocument(words: readonly string[]): Answer {
   return ["to print documents, which `apply` takes back", "get", listing, ...names, "-o", "yaml"];
 }
 
-function preview([first]: readonly string[]): Answer {
+function preview([first, second]: readonly string[]): Answer {
+  if (/^\d+$/.test(first ?? ""))
+    return ["to see what a commit changed", "show", second ?? `${first}`];
   if (isFile(first)) return ["to see what a file would change", "apply", first ?? "", "--dry-run"];
   return ["to see what a repo would change", "plan", ...(first ? ["--repo", first] : []), "--diff"];
 }
@@ -44,13 +48,25 @@ function connection(purpose: string): Guess {
   return ([from = "FROM", to = "TO", ...port]) => [purpose, "explain", from, to, ...port];
 }
 
+function retire([id = "WORKLOAD"]: readonly string[]): Answer {
+  return ["to retire a host", "workload", "deregister", id];
+}
+
+/** Gets the guessed option and the words after it. */
+function sharedToken(words: readonly string[]): Answer {
+  const lifetime = /--ttl[= ](\S+)/.exec(words.join(" "))?.[1] ?? "30d";
+  const kind = words.includes("--ephemeral") ? ["--disposable"] : [];
+  const limits = ["--uses", "100", "--expires", lifetime, ...kind];
+  return ["to create a token for many hosts", "token", "create", "--ids", "web-*", ...limits];
+}
+
 const always =
   (...answer: Answer): Guess =>
   () =>
     answer;
 
 /** Unknown subcommands, by the command that lacks them. */
-const GUESSES: Readonly<Record<string, readonly (readonly [words: string, guess: Guess])[]>> = {
+const GUESSES: Readonly<Record<string, Guesses>> = {
   "": [
     ["list ls ps", ([kind]) => ["to list them", "get", listingOf(kind) ?? "workloads"]],
     ["hosts workloads", always("to list them", "get", "workloads")],
@@ -96,6 +112,14 @@ const GUESSES: Readonly<Record<string, readonly (readonly [words: string, guess:
     ["start up run", always("to run the example", "dev")],
     ["ui web dashboard", always("to open the web console", "console")],
   ],
+  agent: [
+    [
+      "uninstall remove disable stop",
+      always("to take this host's rules away, after you stop its agent", "agent", "down"),
+    ],
+    ["leave", retire],
+  ],
+  workload: [["delete remove rm retire", retire]],
   get: [
     ["flows traffic", always("to list observed connections", "flows")],
     ["commits history", always("to list the commits", "history")],
@@ -110,6 +134,22 @@ const GUESSES: Readonly<Record<string, readonly (readonly [words: string, guess:
     ],
     ["tokens", always("to list the join tokens", "token", "list")],
   ],
+};
+
+/** Unknown options, by their command. */
+const OPTION_GUESSES: typeof GUESSES = {
+  flows: [
+    ["--denied --dropped --blocked", always("to list what rules deny", "flows", "--not-allowed")],
+  ],
+  "get rulesets": [
+    ["--unused", always("to list the rules that no flow has used", "flows", "--unused-rules")],
+  ],
+  "token create": [["--reusable --ttl --ephemeral", sharedToken]],
+};
+
+/** Values that a command's first argument does not take. */
+const ARGUMENT_GUESSES: typeof GUESSES = {
+  delete: [["host hosts workload workloads agent node", retire]],
 };
 
 /** Commands that take no argument, although people give them one. */
@@ -130,17 +170,47 @@ export function answerGuesses(command: Command): void {
   const guesses = GUESSES[path];
   if (guesses !== undefined) {
     command.on("command:*", ([name = "", ...words]: string[]) => {
-      const [, guess] = guesses.find(([names]) => names.split(" ").includes(name)) ?? [];
+      const guess = findGuess(guesses, name);
       if (guess === undefined) return reportUnknownCommand(command);
       throw guessError(`there is no command "${`${path} ${name}`.trim()}"`, guess(words));
     });
   }
+  answerOptions(command, OPTION_GUESSES[path]);
+  answerArgument(command, ARGUMENT_GUESSES[path]);
   const withArgument = WITH_ARGUMENT[path];
   if (withArgument !== undefined) {
     command.allowExcessArguments().hook("preAction", ({ args }) => {
       if (args.length > 0) throw guessError(`${path} takes no argument`, withArgument(args));
     });
   }
+}
+
+function findGuess(guesses: Guesses, word: string): Guess | undefined {
+  return guesses.find(([words]) => words.split(" ").includes(word))?.[1];
+}
+
+/** Commander has no event for an unknown option, and its types leave the method out. */
+function answerOptions(command: Command, guesses: Guesses | undefined): void {
+  if (guesses === undefined) return;
+  const reporter = command as Command & { unknownOption(flag: string): void };
+  const report = reporter.unknownOption.bind(command);
+  reporter.unknownOption = (text) => {
+    const [flag = ""] = text.split("=");
+    const guess = findGuess(guesses, flag);
+    if (guess === undefined) return report(text);
+    throw guessError(`${commandPath(command)} has no option ${flag}`, guess(command.args));
+  };
+}
+
+function answerArgument(command: Command, guesses: Guesses | undefined): void {
+  const [argument] = command.registeredArguments;
+  const parse = argument?.parseArg;
+  if (guesses === undefined || parse === undefined) return;
+  argument?.argParser<unknown>((text, earlier) => {
+    const guess = findGuess(guesses, text.toLowerCase());
+    if (guess === undefined) return parse(text, earlier);
+    throw guessError(`${commandPath(command)} takes no "${text}"`, guess(command.args.slice(1)));
+  });
 }
 
 function guessError(message: string, [purpose, ...args]: Answer): OperatorError {

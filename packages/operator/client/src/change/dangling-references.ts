@@ -123,7 +123,11 @@ export function unmatchedSelectors(
     }
   }
   for (const spec of configuration.inventory) {
-    look(pathOf({ kind: "Inventory", spec }), "selector", spec.selector);
+    const { selector, labels = {} } = spec;
+    // A document that replaces the label by which it selects has changed its matches' labels.
+    const hasReplaced = selectorTerms(selector ?? {}).some(({ key }) => Object.hasOwn(labels, key));
+    if (hasReplaced && workloads.some((each) => isLabelledBy(each, spec.name))) continue;
+    look(pathOf({ kind: "Inventory", spec }), "selector", selector);
   }
   const hosts = workloads.filter(({ workload }) => mayHostContainers(workload));
   for (const spec of configuration.containers ?? []) {
@@ -137,6 +141,12 @@ export function unmatchedSelectors(
     });
   }
   return ends;
+}
+
+function isLabelledBy({ labelOrigins }: Fleet["workloads"][number], name: string): boolean {
+  return Object.values(labelOrigins).some(
+    (each) => each.kind === "inventory" && each.unit === name,
+  );
 }
 
 /** Says that a Containers document has no effect, and how to give a host its labels. */

@@ -303,6 +303,7 @@ export const SUITES = [
           "openssh-client",
           "jq",
         ],
+        servers: ["cloud-init"],
         timeoutMinutes: 20,
       },
     ],

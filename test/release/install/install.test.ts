@@ -130,7 +130,7 @@ describe.skipIf(missingPrerequisites().length > 0)("host packages under systemd"
   });
 
   it("the agent can read its keys after root joins again", async () => {
-    await site.handOverToken();
+    await site.handOverToken("--replace");
     const [, joinAgain = "", restart = ""] = documented("install=rejoin").split("\n");
     await host.run(joinAgain);
     expect(await host.run("find /var/lib/ringwall/ -user root")).toBe("");

@@ -76,8 +76,8 @@ export class Site implements AsyncDisposable {
   }
 
   /** Creates a join token on the server and copies it to the host. */
-  async handOverToken(): Promise<void> {
-    await this.server.run(documented("install=token"));
+  async handOverToken(flags = ""): Promise<void> {
+    await this.server.run(documented("install=token").replace("--id", `${flags} --id`));
     copyFileSync(this.server.path("root/web-1.token"), this.host.path("root/web-1.token"));
   }
 

@@ -16,7 +16,7 @@ import { SimulatedPlane } from "../store/simulated-plane.ts";
 import { FIRST_NUMBER, lastPages, type Pod, podsOf } from "./pods.ts";
 
 const PODS = 160;
-/** Hosts that have an agent of their own and no guests, as in an autoscaling group. */
+/** Hosts that have an agent of their own and no guests, as in an autoscaling group. Half are disposable. */
 const MACHINES = 40;
 
 /** Only intervals are shortened. Every age and size limit is the shipped one. */
@@ -98,8 +98,8 @@ export class ChurningFleet implements AsyncDisposable {
   /** Replaces every pod and machine. Throws unless the new ones get their policies. */
   async rollOut(): Promise<void> {
     const former = [...this.#pods, ...this.#machines].map(({ id }) => ({ id }));
-    await this.#machineAgents?.stop();
-    await this.#callAll("workload.deregister", former);
+    await this.#machineAgents?.stop(true);
+    await this.#callAll("workload.deregister", former.slice(0, -MACHINES / 2));
     await this.#callAll("flow.store", lastPages(this.#pods, Math.floor(this.bus.wallMs / 1000)));
     this.deleted += former.length;
     this.#revision += 1;
@@ -133,11 +133,18 @@ export class ChurningFleet implements AsyncDisposable {
     this.#machines = Array.from({ length: MACHINES }, (_, index) => ({
       id: `batch-worker-${this.#revision}-${index}`,
       source: WorkloadSource.INVENTORY,
-      keys: [AGENT_KEY],
+      keys: index < MACHINES / 2 ? [AGENT_KEY] : [],
       labels: { client: "app-0" },
       addresses: [`fd01::${this.#revision}:${index}`],
     }));
     await this.#callAll("workload.report", this.#machines);
+    const disposables = this.#machines.slice(-MACHINES / 2).map(({ id }) => ({
+      id,
+      key: AGENT_KEY,
+      exact: true,
+      disposable: { token: "UTOKEN", machine: id },
+    }));
+    await this.#callAll("workload.enrol", disposables);
     const subjects = (workload: string) => this.bus.names.agent(AGENT_KEY, workload);
     const agents = new AgentRuntime({ agentVersion: "growth", subjects, clock: this.#clock });
     const parts = this.#machines.map(({ id }) => ({
@@ -166,12 +173,14 @@ export class ChurningFleet implements AsyncDisposable {
   }
 
   /** Sends each request to its workload's partition. Throws if one fails. */
-  async #callAll<Name extends `workload.${"admit" | "report" | "deregister"}` | "flow.store">(
+  async #callAll<
+    Name extends `workload.${"admit" | "enrol" | "report" | "deregister"}` | "flow.store",
+  >(
     name: Name,
     requests: readonly (CallRequestInit<Name> & { readonly id: string })[],
   ): Promise<void> {
     const { bus } = this;
-    const place = name === "flow.store" ? "internal" : "api";
+    const place = name === "flow.store" || name === "workload.enrol" ? "internal" : "api";
     const answers: SimAnswer[] = requests.map((each) =>
       bus.request(bus.names[place](name, partitionOf(each.id)), requestBytes(name, each)),
     );

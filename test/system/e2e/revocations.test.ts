@@ -2,7 +2,7 @@ import { readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { FileStore } from "@ringwall/agent";
 import { connectBus, joinHost, pushAccounts } from "@ringwall/bus";
-import { listWorkloads, mayLogIn } from "@ringwall/client";
+import { findLogins, listWorkloads } from "@ringwall/client";
 import { type Keys, keysIn, parseJoinToken, readRoot } from "@ringwall/keys";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { PatientOperator } from "../../support/plane/patient-operator.ts";
@@ -41,7 +41,7 @@ describe("revocations on three servers", { timeout: 400_000 }, () => {
     const admin = await connect(A, keysIn(join(directory, "keys/admin")));
     try {
       const { workloads } = await listWorkloads(new PatientOperator(admin), ["web-1"]);
-      return workloads.some((record) => mayLogIn(record, workloads));
+      return findLogins(workloads, workloads).length > 0;
     } finally {
       await admin.close();
     }
@@ -129,6 +129,26 @@ describe("revocations on three servers", { timeout: 400_000 }, () => {
     expect(await logIn(A, host)).toBe("accepted");
     await cluster.must(`ringwall agent revoke app-2 --keys ${KEYS}`);
     expect(await logIn(A, host)).toBe("denied");
+  });
+
+  it("retires hosts by a selector in one command, which ends their logins", async () => {
+    const line = await cluster.must(
+      "ringwall token create --ids 'old-*' --uses 3 --labels age=old",
+    );
+    const text = parseJoinToken(line);
+    const logins = [
+      await joinHost({ text, workloads: ["old-1"] }),
+      await joinHost({ text, workloads: ["old-2", "old-3"] }),
+    ];
+    const retire = "ringwall workload deregister age=old --expect 3 --keys";
+    expect((await shell.run(`${retire} other`)).code).toBe(2);
+    expect(await cluster.must("ringwall get workloads age=old")).not.toContain("revoked");
+    expect(await cluster.must(`${retire} ${KEYS}`)).toContain(
+      "NATS refuses the keys of old-1, old-2, old-3",
+    );
+    for (const login of logins)
+      expect(await logInEverywhere(() => login)).toEqual(everywhere("denied"));
+    expect(await cluster.must("ringwall get workloads")).not.toContain("old-");
   });
 
   it("never revokes the gateways' key, which an operator can give to a workload", async () => {

@@ -41,7 +41,7 @@ describe("the list of a host's services", { timeout: 240_000 }, () => {
 
   it("comes from its token, and is shown", { tags: "core" }, async () => {
     token = await must(
-      "token create --id hv --uses 2 --namespace shop --labels role=hv --services shop/api,shop/web",
+      "token create --id hv --replace --uses 2 --namespace shop --labels role=hv --services shop/api,shop/web",
     );
     await join();
     await report("hv", "10.0.0.1");

@@ -134,7 +134,7 @@ describe("ringwall quarantine", () => {
     for (const line of [
       "rollback --yes",
       "delete ruleset quarantine.web-1",
-      "mode role=web visibility --expect 2",
+      "mode web-1 visibility",
     ]) {
       expect(await cli(line), line).toEqual({ code: 6, text: expect.stringContaining(refused) });
     }

@@ -35,7 +35,7 @@ const accept = async () => json("accept-state", "--expect-commits", `${(await me
 
 async function createToken(id: string, role = "app") {
   return parseJoinToken(
-    await plane.must(["token", "create", "--id", id, "--labels", `role=${role}`]),
+    await plane.must(["token", "create", "--id", id, "--replace", "--labels", `role=${role}`]),
   );
 }
 

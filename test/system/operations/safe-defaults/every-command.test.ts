@@ -183,7 +183,7 @@ describe("workload deregister", () => {
       .poll(() => remove(), { timeout: 60_000 })
       .toMatchObject({
         code: 6,
-        stderr: expect.stringMatching(/can still log in.*agent revoke web-1 --keys/s),
+        stderr: expect.stringMatching(/can still log in.*--keys/s),
       });
     expect(await remove("--override", "the disk is wiped")).toMatchObject({ code: 0 });
     await expect.poll(() => plane.must(["audit"])).toContain("web-1, override: the disk is wiped");

@@ -25,10 +25,21 @@ WantedBy=multi-user.target
 END
 systemctl enable --now networking`;
 
-/** The modules of a first boot that the guide's file needs. No data source is asked. */
-const RUN_CLOUD_INIT = `echo 'datasource_list: [None]' >/etc/cloud/cloud.cfg.d/99-none.cfg
+/** A first boot from a local seed, without the modules that touch disks, users or the network. */
+const RUN_CLOUD_INIT = `cat >/etc/cloud/cloud.cfg.d/99-test.cfg <<'END'
+datasource_list: [NoCloud]
+datasource: { NoCloud: { fs_label: null } }
+network: { config: disabled }
+cloud_init_modules: [write-files]
+cloud_config_modules: [runcmd]
+cloud_final_modules: [scripts-user]
+END
 cloud-init schema --config-file user-data
-for module in write_files runcmd scripts_user; do cloud-init --file user-data single --name $module; done`;
+echo 'instance-id: web-1' >meta-data
+install -D -t /var/lib/cloud/seed/nocloud user-data meta-data
+cloud-init init
+for mode in config final; do cloud-init modules --mode $mode; done
+systemctl is-enabled ringwall-agent`;
 
 it.skipIf(missingPrerequisites({ "cloud-init": "cloud-init", jq: "jq" }).length > 0)(
   "docs/setup/host-lifecycle.md: a host joins by cloud-init, leaves at a shutdown, and is retired",

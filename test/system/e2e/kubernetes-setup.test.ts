@@ -72,6 +72,17 @@ describe("ringwall kubernetes", { timeout: 120_000 }, () => {
     expect(stdout).toMatch(/next: ringwall status.*follow the cluster/s);
   });
 
+  it("the guide's file replaces the mode of setup, but not one that a command has set", async () => {
+    await writeFile(
+      join(shell.home, "pods.yaml"),
+      "{ kind: Inventory, name: pods, selector: kubernetes.io/namespace=*, mode: enforced }",
+    );
+    const apply = () => ringwall("apply", "-f", join(shell.home, "pods.yaml"));
+    expect(await apply()).toMatch(/exit 0$/);
+    await ringwall("mode", "kubernetes.io/namespace=*", "visibility", "--expect", "0");
+    expect(await apply()).toMatch(/the mode visibility was set.*exit 6$/s);
+  });
+
   /** Writes a kubeconfig whose cluster and user have these fields too. */
   async function writeKubeconfig(name, cluster, user) {
     const config = JSON.parse(await readFile(join(shell.home, "kubeconfig"), "utf8"));

@@ -38,7 +38,7 @@ export function* findUndoneEdits(
   const next = unitsIn(after);
   if (![...written.keys()].some((path) => next.has(path))) return [];
   const live = [...unitsIn(yield* readHeadDocuments(deps))].filter(([path]) => written.has(path));
-  const applied = findApplied(deps.context.config.log.commits, new Set(live.map(([path]) => path)));
+  const applied = findApplied(deps.context.config.log.commits, live);
   const draft = new TreeDraft(deps, { change: { puts: [], deletes: [] }, left: [] });
   const findings: Finding[] = [];
   for (const [path, unit] of live) {
@@ -55,15 +55,25 @@ export function* findUndoneEdits(
   return findings;
 }
 
-/** Returns the file that the last apply wrote at each path, unless it was deleted since. */
-function findApplied(commits: readonly CommitEntry[], paths: Set<string>): Map<string, FileEntry> {
+/**
+ * Returns the file that the last apply wrote at each path, unless it was deleted since. Without an apply,
+ * a selector's Inventory counts as applied when it was created, as the chart's setup does.
+ */
+function findApplied(
+  commits: readonly CommitEntry[],
+  units: readonly (readonly [path: string, unit: InventorySpec])[],
+): Map<string, FileEntry> {
+  const paths = new Set(units.map(([path]) => path));
+  const selecting = new Set(units.flatMap(([path, { selector }]) => (selector ? path : [])));
   const applied = new Map<string, FileEntry>();
   for (const commit of commits.toReversed()) {
     if (paths.size === 0) break;
     const { puts, deletes } = commit.change;
     const isApply = commit.appliesFiles || commit.repo !== "" || isOldFileApply(commit);
-    for (const file of isApply ? puts : [])
-      if (paths.delete(file.path)) applied.set(file.path, file);
+    for (const file of puts.filter(({ path }) => paths.has(path))) {
+      if (isApply || selecting.has(file.path)) applied.set(file.path, file);
+      if (isApply) paths.delete(file.path);
+    }
     // A rollback may have brought back the applied file.
     if (commit.restores === undefined && commit.forgetsMachine === "")
       for (const key of deletes) paths.delete(pathOfKey(key));

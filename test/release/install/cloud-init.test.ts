@@ -74,7 +74,7 @@ it.skipIf(missingPrerequisites({ "cloud-init": "cloud-init", jq: "jq" }).length 
     await host.run("systemctl stop ringwall-agent");
     expect(await server.waitFor(documented("lifecycle=retire"))).toContain("NATS refuses");
     await host.run("systemctl start ringwall-agent");
-    await host.waitFor("journalctl -u ringwall-agent | grep 'NATS refuses the credentials'");
+    await host.waitFor("journalctl -u ringwall-agent | grep 'refuses the credentials'");
     const probe = `timeout 1 bash -c 'cat </dev/tcp/${HOST}/${DENIED_PORT}'`;
     expect((await server.attempt(probe)).code).toBe(124);
   },

@@ -229,7 +229,8 @@ describe("ringwall quarantine", () => {
   it("keeps an operator's empty unit that hides one in the core layer", async () => {
     const unit = "name: web-2\nworkload: web-2\n";
     await applyUnit(`${unit}mode: simulation`);
-    await plane.must(["apply", "-f", "-", "--layer", "environment"], `kind: Inventory\n${unit}`);
+    const hide = "apply -f - --layer environment --allow-drift hide".split(" ");
+    await plane.must(hide, `kind: Inventory\n${unit}`);
     const before = await documents();
     await json("quarantine web-2 --override incident");
     await json("quarantine web-2 --release");

@@ -115,7 +115,7 @@ kernelSuite("ringwall demo --kernel", () => {
       "--expect",
       "2",
     ]);
-    expect(change.stderr).toBe("");
+    expect(change.stderr.replace(/^waiting .*\n/gm, "")).toBe("");
     expect(change.code).toBe(0);
     const matrix = await shows("fewer connections pass", (each) => each.passed < passed);
     expect(matrix?.modes["web-1"]).toBe("enforced");

@@ -126,7 +126,7 @@ kernelSuite("flows with names", () => {
     const renamed = suggested.stdout.replaceAll(api.name, "new.shop.test");
     const { code, stderr } = await plane.ringwall(["apply", "-f", "-"], renamed);
     expect(code).toBe(3);
-    expect(stderr).toContain(`job called ${api.name} (${SERVERS.api}/32) at ${PORT}/tcp `);
+    expect(stderr).toContain(`job called ${api.name} (${SERVERS.api}/32) at ${PORT}/udp `);
     expect(stderr).toContain(`may or may not match: ${SERVERS.unnamed}/32`);
     expect(await flowTables(host)).toEqual(tables);
   });

@@ -99,7 +99,7 @@ kernelSuite("the routes guide", () => {
         for (const { command, output } of parseExamples(text)) {
           const said = await run(name.slice("routes=".length), command);
           expect(matchesOutput(said, `${output}…`), `${command}\n${said}`).toBe(true);
-          if (isDrain || !/--wait|systemctl/.test(command)) continue;
+          if (isDrain || !/apply -f \S+$|systemctl/.test(command)) continue;
           const shares = await fleet.explained(web, apiCall(80));
           expect(deviations(await curl(web, CALLS), shares), command).toEqual([]);
           seen.push(

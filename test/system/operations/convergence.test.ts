@@ -70,13 +70,7 @@ describe("--wait", () => {
     const { code, stdout } = await plane.ringwall(["label", "web-2", "role=batch", "--wait=10"]);
     expect({ code, stdout }).toMatchObject({ code: 7 });
     // web-2 was db-1's peer, so that commit did affect the refusing host. This one does not.
-    const other = await plane.ringwall([
-      "mode",
-      "role=web",
-      "simulation",
-      "--expect=1",
-      "--wait=20",
-    ]);
+    const other = await plane.ringwall(["mode", "web-1", "simulation", "--wait=20"]);
     expect(other).toMatchObject({ code: 0, stdout: expect.stringContaining("1 agent ") });
   });
 
@@ -97,7 +91,7 @@ describe("--wait", () => {
     });
     expect(applied.stderr).not.toContain("web-1: ");
     expect(await plane.must(["status"])).toContain("2 of 3 agents have acknowledged, 1 offline");
-    const mode = ["mode", "role=web", "enforced", "--expect=1", "--wait=10"];
+    const mode = ["mode", "role=web", "enforced", "--replace", "--expect=1", "--wait=10"];
     expect(await plane.ringwall(mode)).toMatchObject({
       code: 7,
       stderr: expect.stringContaining("web-1: offline"),

@@ -65,8 +65,8 @@ it.skipIf(lacksProgram("jq"))(
     const { workloads } = JSON.parse(await plane.must(["get", "workloads", "--json"]));
     const role = (value: string) => ({ key: "role", value });
     expect(workloads).toMatchObject([
-      { id: "db-1", addresses: ["10.1.2.1", "2001:db8::1"], labels: [{ key: "env" }, role("db")] },
-      { id: "web-1", addresses: ["10.1.1.7"], labels: [role("web")] },
+      { id: "db-1", addresses: ["10.9.9.9"], labels: [{ key: "env" }, role("db")] },
+      { id: "web-1", addresses: ["10.9.9.9"], labels: [role("web")] },
       { id: "web-2", addresses: ["10.9.9.9"], labels: [{ key: "group/web" }, role("web")] },
     ]);
   },

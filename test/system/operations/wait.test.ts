@@ -115,7 +115,9 @@ it("--wait fails without waiting for a revoked host, until it is deregistered", 
   const weakened = await ringwall("mode web-2 simulation --wait=60");
   expect(weakened.code, weakened.output).toBe(0);
   expect(await ringwall("agent revoke web-1 --wait=60")).toMatchObject({ code: 0 });
-  const { code, stderr } = await ringwall("mode role=web enforced --expect=2 --wait=86400");
+  const { code, stderr } = await ringwall(
+    "mode role=web enforced --replace --expect=2 --wait=86400",
+  );
   expect(stderr).toContain("1 of 2 affected workloads acknowledged it");
   expect(stderr).toContain("web-1: offline (revoked)");
   expect(stderr).toContain("ringwall workload deregister web-1");

@@ -126,7 +126,8 @@ describe("without flags, a command that writes", { timeout: 600_000 }, () => {
       `{ kind: Inventory, name: ${pair.web}, workload: ${pair.web}, labels: { rack: r7 } }`,
       `{ kind: Inventory, name: ${pair.db}, workload: ${pair.db}, mode: simulation }`,
     ]);
-    await walk.force("apply - --confirm-within 1h --owner shop", documents.join("\n---\n"));
+    const apply = "apply - --confirm-within 1h --owner shop --allow-drift set-up";
+    await walk.force(apply, documents.join("\n---\n"));
     await expectRefusals(
       walk,
       EXIT_CODES.refused,

@@ -148,8 +148,7 @@ function misplacedKeyAdvice(
     return "write name and all other keys at the top, beside kind";
   if (known.includes("rules") && [...SOURCE, "peers", "ports", "port", "services"].includes(key))
     return `it belongs in a rule, as in ${rightForm("rules")}`;
-  if (known.includes("workload") && ["address", "addresse", "ip"].includes(stem(key)))
-    return IMPORT_ADVICE;
+  if (known.includes("workload") && /^(?:address(?:es)?|ips?)$/i.test(key)) return IMPORT_ADVICE;
   if (key === "protocol" && known.includes("ports"))
     return "write the protocol with each port, as in ports: [8080/tcp, 53/udp]";
   if (known.includes("peers")) {

@@ -41,6 +41,8 @@ interface ModeEdit extends Pick<Change, "puts" | "removals"> {
   readonly matched: readonly string[];
   /** Those of them that stay enforced for now. */
   readonly held: readonly string[];
+  /** Throws OperatorError unless `--expect` confirms the workloads. */
+  readonly checkCount: () => void;
   readonly data: Report["data"];
   readonly details: (isDryRun: boolean) => string[];
 }
@@ -65,9 +67,9 @@ export function ownModeEdit(id: string, { expect, replace }: ModeChoices): Draft
   if (replace) throw new OperatorError("usage", "--replace applies only to a selector");
   return async (operator, fleet, mode) => {
     findWorkload(fleet, id);
-    if (expect !== undefined) checkExpected([id], expect, `ringwall mode ${id} ${mode}`);
+    const checkCount = () => checkExpected([id], expect ?? 1, `ringwall mode ${id} ${mode}`);
     const puts = await toPuts(operator, [editOwn(fleet, id, modeEdit(mode))]);
-    return { puts, removals: [], matched: [id], held: [], data: {}, details: () => [] };
+    return { puts, removals: [], matched: [id], held: [], checkCount, data: {}, details: () => [] };
   };
 }
 
@@ -85,9 +87,6 @@ export function groupModeEdit(text: string, choices: ModeChoices): DraftModeEdit
         hint: `to store it for workloads that join later: ${command} --expect 0`,
       });
     }
-    if (exceptions.length > 0 && choices.expect !== members.length)
-      throw exceptionError(group, command, choices);
-    checkExpected(members, choices.expect, command);
     const edits = [...ownEdits].map(([id, edit]) => editOwn(fleet, id, edit));
     const emptied = new Set(edits.filter((each) => isEmptied(fleet, each)));
     const puts = await toPuts(operator, [
@@ -103,6 +102,11 @@ export function groupModeEdit(text: string, choices: ModeChoices): DraftModeEdit
       removals: [...emptied].map(({ unit: { layer, path } }) => ({ layer, path })),
       matched: members,
       held: quarantined,
+      checkCount: () => {
+        if (exceptions.length > 0 && choices.expect !== members.length)
+          throw exceptionError(group, command, choices);
+        checkExpected(members, choices.expect, command);
+      },
       data: { selector: stored, inventories: documents, exceptions },
       details: (isDryRun) => [
         `Inventory ${documents[0]} ${isDryRun ? "would give" : "gives"} it to later matches too`,

@@ -67,11 +67,8 @@ async function setMode(
   let hasWarned = false;
   await runChange(session, options, async (operator) => {
     const estate = await readFleet(operator);
-    const { puts, removals, matched, held, data, details } = await draftEdit(
-      operator,
-      estate,
-      mode,
-    );
+    const edit = await draftEdit(operator, estate, mode);
+    const { puts, removals, matched, held, data, details } = edit;
     const ids = new Set(matched);
     const chosen = estate.workloads.filter(({ workload }) => ids.has(workload.id));
     const hasNodes = estate.registry.workloads.some(({ nodeRole }) => nodeRole === NodeRole.NODE);
@@ -82,6 +79,7 @@ async function setMode(
       if (warning !== undefined) session.out.warn(warning);
       session.out.note(lines.map((line) => `  ${line}`));
     }
+    edit.checkCount();
     const weakened = chosen
       .filter((each) => each.mode === "enforced" && mode !== "enforced")
       .map(({ workload }) => workload.id)

@@ -5,9 +5,9 @@ set -eu
 for folder in "${1:-/hosts}"/*; do
   host=${folder##*/}
   role=${host%-*}
-  # An interrupted join also leaves a key folder, but no policy.
+  # An interrupted join also leaves a key folder, but no policy. The registrar may know its key.
   if [ -d "$folder/keys" ] && [ -f "$folder/policy" ]; then continue; fi
   # A token whose answer was lost is harmless: nobody has its private key.
   retry "create a join token for $host" ringwall token create \
-    --id "$host" --namespace shop --services "shop/$role" --labels app=shop "role=$role" > "$folder/join"
+    --id "$host" --replace --namespace shop --services "shop/$role" --labels app=shop "role=$role" > "$folder/join"
 done

@@ -2,6 +2,7 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { cp, mkdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
+import { joinHost } from "@ringwall/bus";
 import { parseJoinToken } from "@ringwall/keys";
 import { eventually } from "@ringwall/testkit";
 import { describe, expect, it, onTestFinished } from "vitest";
@@ -129,5 +130,17 @@ describe("the start-up steps of Compose", { timeout: 300_000 }, () => {
     // The control plane's check for leaked secrets would find the token.
     await writeFile(file, "");
     expect(lines.map((line) => parseJoinToken(line).prefix)).toEqual(["rw"]);
+  });
+
+  it("admit lets a host join again whose first join was interrupted", async () => {
+    const { plane, folder, run } = await startExample();
+    const file = join(folder, "hosts/web-2/join");
+    await mkdir(join(folder, "hosts/web-2"), { recursive: true, mode: 0o700 });
+    for (const _start of [1, 2]) {
+      expect(await run(["admit.sh", "hosts"])).toMatchObject({ code: 0 });
+      const text = { ...parseJoinToken(await readFile(file, "utf8")), url: plane.nats.url };
+      await writeFile(file, "");
+      await expect(joinHost({ text, workloads: ["web-2"] })).resolves.toBeDefined();
+    }
   });
 });

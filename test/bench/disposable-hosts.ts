@@ -15,6 +15,7 @@ import {
   WorkloadSource,
 } from "@ringwall/wire";
 import { AutoscaledTier, DATABASE_PORT } from "../support/kernel/autoscaled-tier.ts";
+import type { Host } from "../support/lab/host.ts";
 import { ControlPlane } from "../support/plane/control-plane.ts";
 import { percentiles } from "../support/timing.ts";
 import { report, reportMachine } from "./harness.ts";
@@ -44,11 +45,12 @@ async function timeRealHosts(): Promise<void> {
     while (!(await holds())) await sleep(10);
     return performance.now() - beganMs;
   };
-  const isListed = async () =>
-    (await tier.host("db").nft("list", "ruleset")).includes(slot.address());
+  // The tables that record flows keep the address.
+  const rulesOf = (host: Host) => host.nft("list", "table", "inet", "ringwall").catch(() => "");
+  const isListed = async () => (await rulesOf(tier.host("db"))).includes(slot.address());
   for (let round = 0; round < ROUNDS; round += 1) {
     const instance = await tier.launch(`web-${round}`, slot);
-    const isEnforced = async () => /\bdrop\b/.test(await slot.nft("list", "ruleset"));
+    const isEnforced = async () => /\bdrop\b/.test(await rulesOf(slot));
     times["agent start to enforced"].push(await until(isEnforced));
     await tier.untilCall(instance, DATABASE_PORT, true);
     const [, droppedMs] = await Promise.all([

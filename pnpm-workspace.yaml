@@ -11,3 +11,7 @@ overrides:
   "@kubernetes/client-node>undici": 7.30.5
   # Tests use only this client's message types.
   "@googleapis/chat>googleapis-common": "-"
+
+# koffi's install script only compiles on platforms for which it ships no binary.
+ignoredBuiltDependencies:
+  - koffi

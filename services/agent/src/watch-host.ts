@@ -1,5 +1,6 @@
 import { platform } from "node:os";
-import { conntrackUsage, watchNetwork } from "@ringwall/agent";
+import { conntrackUsage } from "@ringwall/agent";
+import { watchNetwork } from "@ringwall/host-network";
 import type { Telemetry } from "@ringwall/telemetry";
 import type { AgentOptions } from "./options.ts";
 

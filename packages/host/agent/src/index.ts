@@ -72,7 +72,6 @@ export {
   parseAlwaysAccept,
   parseAlwaysSend,
   readConnections,
-  watchNetwork,
 } from "@ringwall/nftables";
 export { readAdmittedProjects } from "@ringwall/rendered";
 export { type ApplyOutcome, type ApplyRequest, applyPolicy } from "./apply.ts";

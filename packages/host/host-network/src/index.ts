@@ -1,3 +1,4 @@
+export { forgetListings, listCached, watchNetwork } from "@ringwall/nftables";
 export {
   type BridgeRole,
   classifyBridges,

@@ -1,15 +1,4 @@
-export * from "./conntrack/connections.ts";
-export {
-  type Connection,
-  type Flow,
-  forgetAddress,
-  forgetFlow,
-  listFlows,
-  readFlows,
-  readPortFlows,
-} from "./conntrack/conntrack.ts";
-export { type PortlessFlow, readPortlessFlows } from "./conntrack/portless-flows.ts";
-export * from "./conntrack/tcp-entries.ts";
+export * from "./conntrack/index.ts";
 export type { DriftFindings } from "./driver/drift-check.ts";
 export type { NftLister } from "./driver/nftables-lister.ts";
 export type { NftResponse } from "./driver/nftables-session.ts";
@@ -20,7 +9,6 @@ export { adaptVerdictMaps } from "./driver/verdict-maps.ts";
 export type { Casualty } from "./kernel/kernel-options.ts";
 export { KernelSupport } from "./kernel/kernel-support.ts";
 export { readLocalRoutes } from "./kernel/own-addresses.ts";
-export { findLabelled } from "./netlink/labelled-connections.ts";
 export type { NetworkPart } from "./netlink/network-events.ts";
 export { canReadNetlink, readGeneration } from "./netlink/requests.ts";
 export { forgetListings, listCached } from "./network/listing-cache.ts";

@@ -1,5 +1,6 @@
 import { join } from "node:path";
 import {
+  forgetListings,
   type HostNetwork,
   interfaceAddresses,
   NetworkReader,
@@ -10,7 +11,6 @@ import type { DriftReport, OwnHostCalls } from "@ringwall/host-table";
 import { PendingReleases, PolicyDriver } from "@ringwall/host-table";
 import {
   type DriftFindings,
-  forgetListings,
   GUEST_TABLE,
   type NftResponse,
   NO_DRIFT,

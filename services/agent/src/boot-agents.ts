@@ -5,7 +5,6 @@ import {
   type AgentDriver,
   type AgentRuntime,
   type BackendDeps,
-  canReadNetlink,
   createBackend,
   createFlowSource,
   createGuestFlowSource,
@@ -105,7 +104,6 @@ export async function bootAgents(
     exact: parsePrefixes(own.flowExact),
   };
   logIfNotEnforcing(deps, notEnforcingCause({ ...facts, backend: own.backend }));
-  if (own.backend === "nftables") void warnWithoutNetlink(deps);
   const pace = own.flowIntervalMs === 0 ? {} : { readMs: own.flowIntervalMs };
   await Promise.all(
     workloads.map(async (config) => {
@@ -184,14 +182,6 @@ function logIfNotEnforcing({ log }: BootDeps, cause: NotEnforcingCause | undefin
   log[cause === "example" ? "info" : "warn"](
     { hint: "start it with --backend nftables" },
     "not enforcing: this agent only writes its rules to a file, so nothing is blocked",
-  );
-}
-
-async function warnWithoutNetlink({ own, log }: BootDeps): Promise<void> {
-  if (await canReadNetlink([own.nft])) return;
-  log.warn(
-    { hint: "install perl, and leave --nft at its default" },
-    "listing tables with nft, which can stall while other programs change nftables",
   );
 }
 

@@ -1,13 +1,21 @@
 /** What netlink batches need from a kernel. These cases also run in virtual machines, without vitest. */
 import assert from "node:assert/strict";
 import { formatIp } from "@ringwall/addresses";
-import { fullScript, planUpdate, SetElements, type Table, TableDriver } from "@ringwall/nftables";
+import { netnsOf, withSocket } from "@ringwall/netlink";
+import {
+  formatTransaction,
+  fullScript,
+  planUpdate,
+  SetElements,
+  type Table,
+  TableDriver,
+} from "@ringwall/nftables";
 import fc from "fast-check";
 import { runNft } from "../../../packages/host/nftables/src/driver/run-nft.ts";
-import { encodeBatch } from "../../../packages/host/nftables/src/netlink/batch.ts";
-import { commitBatch } from "../../../packages/host/nftables/src/netlink/requests.ts";
-import { elementCommands, toScript } from "../../../packages/host/nftables/src/table/script.ts";
+import { commitBatch, encodeBatch } from "../../../packages/host/nftables/src/netlink/batch.ts";
+import { parseTableId } from "../../../packages/host/nftables/src/netlink/messages.ts";
 import { ChildRecorder } from "./child-recorder.ts";
+import { listsLikeNft } from "./random-tables.ts";
 
 /** `runs` is the number of runs of a property. */
 type BatchCase = (nft: readonly string[], runs: number) => Promise<void>;
@@ -63,16 +71,20 @@ const leavesSameSets: BatchCase = async (nft, numRuns) => {
     const scripted = addressTable(`${family} scripted`, initial);
     assert(await load(fullScript(batched) + fullScript(scripted)));
     for (const commands of transactions) {
-      const scriptFor = ({ name }: Table) =>
-        toScript(
-          commands.flatMap(({ verb, addresses }) =>
-            elementCommands(verb, name, setOf(addresses.join()), addresses),
-          ),
-        );
-      const batch = encodeBatch(scriptFor(batched), batched.name, batched.addressSets);
+      const transaction = commands.map(({ verb, addresses: elements }) => ({
+        kind: "elements",
+        verb,
+        set: setOf(elements.join()),
+        elements,
+        areAddresses: true,
+      }));
+      const batch = encodeBatch(parseTableId(batched.name), transaction);
       assert(batch);
-      const isCommitted = await commitBatch(nft, batch).catch(() => false);
-      assert.equal(isCommitted, await load(scriptFor(scripted)));
+      const refusal = await withSocket("netfilter", netnsOf(nft), (socket) =>
+        commitBatch(socket, batch),
+      );
+      const isCommitted = refusal === undefined;
+      assert.equal(isCommitted, await load(formatTransaction(scripted.name, transaction)));
       assert.deepEqual(await listSets(nft, batched.name), await listSets(nft, scripted.name));
       outcomes.add(isCommitted);
     }
@@ -116,5 +128,6 @@ const recognizesOwnBatches: BatchCase = async (nft) => {
 
 export const BATCH_CASES: Readonly<Record<string, BatchCase>> = {
   "netlink and nft accept the same transactions and leave the same sets": leavesSameSets,
+  "a random table is listed as nft lists it": (nft, runs) => listsLikeNft(nft, 4 * runs),
   "the driver tells its own batches from other transactions": recognizesOwnBatches,
 };

@@ -13,14 +13,6 @@ export class ChildRecorder implements Disposable {
     subscribe("child_process", this.#record);
   }
 
-  relays(purpose: "requests" | "monitor"): ChildProcess[] {
-    return this.#named("perl").filter(({ spawnargs }) => spawnargs.at(-1) === purpose);
-  }
-
-  get networkRelays(): ChildProcess[] {
-    return this.#named("perl").filter(({ spawnargs }) => spawnargs.at(-1)?.startsWith("network="));
-  }
-
   /** The command lines of the programs that have listed links, routes, sockets or other programs' rules. */
   get listings(): string[] {
     const lines = this.#children.map(({ spawnargs }) => spawnargs.join(" "));

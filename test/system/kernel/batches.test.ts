@@ -1,15 +1,14 @@
 /** Writing set elements over netlink, and what is left to nft. */
-import { deferred } from "@ringwall/basics";
 import { inNetns, Netlab } from "@ringwall/devenv";
-import { NO_DRIFT, planUpdate, type Table, TableDriver } from "@ringwall/nftables";
-import { eventually } from "@ringwall/testkit";
-import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
 import {
-  encodeBatch,
-  MAX_SCRIPT_CHARACTERS,
-} from "../../../packages/host/nftables/src/netlink/batch.ts";
-import { encodeNoop, HEADER_BYTES } from "../../../packages/host/nftables/src/netlink/messages.ts";
-import { startRelay } from "../../../packages/host/nftables/src/netlink/relay.ts";
+  NO_DRIFT,
+  planUpdate,
+  regularChain,
+  runNft,
+  type Table,
+  TableDriver,
+} from "@ringwall/nftables";
+import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
 import { addressTable, BATCH_CASES } from "../../support/kernel/batch-cases.ts";
 import { manyAddresses } from "../../support/kernel/busy-tables.ts";
 import { ChildRecorder } from "../../support/kernel/child-recorder.ts";
@@ -18,13 +17,12 @@ import { kernelSuite } from "./kernel-suite.ts";
 
 const RUNS = 15;
 const TABLE = "inet peers";
-const WITHOUT_PERL = ["sh", "-c", '[ "$1" = nft ] || exit 127; exec "$@"', "sh"];
 
 kernelSuite("netlink batches", () => {
   let lab: Netlab;
   let netns: string;
   let children: ChildRecorder;
-  const command = (...launcher: string[]) => inNetns(netns, [...launcher, "nft"]);
+  const command = () => inNetns(netns, ["nft"]);
 
   beforeAll(async () => {
     lab = await Netlab.open("nb");
@@ -37,8 +35,8 @@ kernelSuite("netlink batches", () => {
     await lab?.[Symbol.asyncDispose]();
   });
 
-  async function start(table = addressTable(TABLE, []), nft = command()): Promise<TableDriver> {
-    const driver = new TableDriver({ table: table.name, nft });
+  async function start(table = addressTable(TABLE, [])): Promise<TableDriver> {
+    const driver = new TableDriver({ table: table.name, nft: command() });
     onTestFinished(() => driver.remove());
     await driver.install(table);
     await driver.repair(table);
@@ -68,82 +66,53 @@ kernelSuite("netlink batches", () => {
     },
   );
 
-  it("a large change goes to nft", async () => {
+  it("a change of any size is one transaction", async () => {
     const driver = await start();
-    expect(await update(driver, addressTable(TABLE, manyAddresses(400)))).toBe("netlink");
-    expect(await update(driver, addressTable(TABLE, manyAddresses(2000)))).toBe("nft");
+    const ipv6 = Array.from({ length: 5000 }, (_, at) => `fd00::1:${at.toString(16)}`);
+    expect(await update(driver, addressTable(TABLE, [...manyAddresses(60_000), ...ipv6]))).toBe(
+      "netlink",
+    );
+    expect(await update(driver, addressTable(TABLE, []))).toBe("netlink");
   });
 
-  it("the kernel takes the largest possible batch", async () => {
+  it("names the refused command, and no part of the batch takes effect", {
+    tags: "core",
+  }, async () => {
     const driver = await start();
-    const repeats = Math.floor((MAX_SCRIPT_CHARACTERS - 50) / "::, ".length);
-    const script = `add element ${TABLE} hosts6 { ${"::, ".repeat(repeats)}::1 }\n`;
-    expect(await children.usesNft(() => driver.run(script))).toBe(false);
-    expect((await driver.lister.listElements("hosts6")).toSorted()).toEqual(["::", "::1"]);
-  });
-
-  it("nft explains a refused batch, and no part of it takes effect", { tags: "core" }, async () => {
-    const driver = await start();
-    const missing = `delete element ${TABLE} hosts4 { 10.0.0.9 }\n`;
-    const answer = await driver.run(`${missing}${missing}add element ${TABLE} hosts6 { ::9 }\n`);
-    expect(answer).toEqual({ ok: false, errorText: expect.stringContaining("10.0.0.9") });
+    const next = addressTable(TABLE, ["::9"]);
+    const answer = await driver.load(next, planUpdate(addressTable(TABLE, ["10.0.0.9"]), next));
+    expect(answer).toMatchObject({
+      ok: false,
+      errorText: expect.stringMatching(/no such file.*\ndelete element .* 10.0.0.9/),
+    });
     expect(await update(driver, addressTable(TABLE, ["::1"]))).toBe("netlink");
   });
 
-  it.each([10, 20, 30, -20, -1])("the relay joins a batch that is split at byte %i", async (at) => {
-    const table = addressTable(TABLE, []);
-    const driver = await start(table);
-    const batch = encodeBatch(`add element ${TABLE} hosts6 { ::1 }\n`, TABLE, table.addressSets);
-    let answer = deferred<number>();
-    const relay = startRelay(command(), "requests", (message) =>
-      answer.resolve(message.readInt32LE(HEADER_BYTES)),
-    );
-    if (!batch || !relay) throw new Error("the batch cannot be sent");
-    onTestFinished(() => void relay.child.kill());
-    // The answer to the no-op shows that the relay has read the first part.
-    for (const part of [Buffer.concat([encodeNoop(), batch.subarray(0, at)]), batch.subarray(at)]) {
-      answer = deferred<number>();
-      relay.child.stdin.write(part);
-      expect(await answer.promise).toBe(0);
-    }
-    expect(await driver.lister.listElements("hosts6")).toEqual(["::1"]);
+  it("undoes the first batch of an update if the rest and a full load are refused", {
+    tags: "core",
+  }, async () => {
+    const before = addressTable(TABLE, ["10.0.0.1"]);
+    const driver = await start(before);
+    const next = { ...addressTable(TABLE, ["::1"]), chains: [regularChain("c", ["jump nowhere"])] };
+    const [opening] = planUpdate(before, addressTable(TABLE, ["10.0.0.1", "::1"])).transactions;
+    const plan = planUpdate(before, next);
+    const answer = await driver.install(next, {
+      ...plan,
+      transactions: [opening, ...plan.transactions],
+    });
+    expect(answer).toMatchObject({ ok: false });
+    expect(await driver.lister.listElements("hosts6")).toEqual([]);
+    expect(await driver.repair(before)).toEqual(NO_DRIFT);
   });
 
-  it("a relay for packets sends a batch apart from the messages that it reads with it", async () => {
-    const table = addressTable(TABLE, []);
-    const driver = await start(table);
-    const batch = encodeBatch(`add element ${TABLE} hosts6 { ::1 }\n`, TABLE, table.addressSets);
-    const none = Buffer.alloc(0);
-    const answers: number[] = [];
-    const relay = startRelay(command(), { onSilence: none, onExit: none }, (message) =>
-      answers.push(message.readInt32LE(HEADER_BYTES)),
-    );
-    if (!batch || !relay) throw new Error("the batch cannot be sent");
-    onTestFinished(() => void relay.child.stdin.end());
-    relay.child.stdin.write(Buffer.concat([encodeNoop(), batch, encodeNoop()]));
-    await eventually("all three are answered", () => answers.length >= 3);
-    expect(answers).toEqual([0, 0, 0]);
-    expect(await driver.lister.listElements("hosts6")).toEqual(["::1"]);
-  });
-
-  it.each([
-    ["SIGKILL", "netlink"],
-    ["SIGSTOP", "nft"],
-  ])("after %s to the relay, %s makes the change", async (signal, writer) => {
+  it("refuses a batch for a table that is gone, and loads the whole table instead", async () => {
     const driver = await start();
-    for (const relay of children.relays("requests")) relay.kill(signal);
     const next = addressTable(TABLE, ["::1"]);
-    const plan = planUpdate(addressTable(TABLE, []), next);
-    expect(await children.usesNft(() => driver.load(next, plan))).toBe(writer === "nft");
-    for (const relay of children.relays("requests")) relay.kill("SIGCONT");
-    expect(await update(driver, addressTable(TABLE, ["::2"]))).toBe("netlink");
-  });
-
-  it("a host without Perl uses nft, and looks for Perl only once", { tags: "core" }, async () => {
-    const driver = await start(undefined, command(...WITHOUT_PERL));
-    const before = children.relays("requests").length;
-    for (const address of ["10.0.0.1", "::1", "::2"])
-      expect(await update(driver, addressTable(TABLE, [address]))).toBe("nft");
-    expect(children.relays("requests")).toHaveLength(before + 1);
+    await runNft(command(), ["flush ruleset"]);
+    expect(await driver.install(next, planUpdate(driver.installed, next))).toMatchObject({
+      ok: true,
+      scope: "table",
+    });
+    expect(await driver.repair(next)).toEqual(NO_DRIFT);
   });
 });

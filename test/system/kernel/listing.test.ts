@@ -1,8 +1,12 @@
-/** The two ways of listing a table, netlink and nft, and what an old nft needs. */
+/** Listing and monitoring a table, and what an old nft needs. */
+import { execFileSync } from "node:child_process";
 import { inNetns, Netlab } from "@ringwall/devenv";
-import { canReadNetlink, TableDriver } from "@ringwall/nftables";
+import { TableDriver } from "@ringwall/nftables";
 import { eventually } from "@ringwall/testkit";
-import { afterAll, beforeAll, expect, it } from "vitest";
+import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
+import { addressTable } from "../../support/kernel/batch-cases.ts";
+import { manyAddresses } from "../../support/kernel/busy-tables.ts";
+import { readNftListing } from "../../support/kernel/nft-listing.ts";
 import { runIn } from "../../support/kernel/packet-probes.ts";
 import { LAYOUTS } from "../../support/kernel/table-layouts.ts";
 import { kernelSuite } from "./kernel-suite.ts";
@@ -10,12 +14,11 @@ import { kernelSuite } from "./kernel-suite.ts";
 const NO_DRIFT = { repaired: 0, detail: "" };
 const PEERS = ["0.0.0.0/8", "198.51.100.1/32", "255.0.0.0/8", "2001:db8::1/128", "ffff::/16"];
 
-/** A launcher for a host that has no Perl, and whose nft claims to be 1.0.2. */
-const OLD_HOST = `[ "$1" = nft ] || exit 127
-  if [ "$2" = --version ]; then echo "nftables v1.0.2 (Lester Gooch)"; else exec "$@"; fi`;
-/** A launcher with the privileges of the agent's systemd unit. */
-const UNPRIVILEGED = ["setpriv", "--reuid=65534", "--no-new-privs"];
-const NET_ADMIN = ["--inh-caps=+net_admin", "--ambient-caps=+net_admin"];
+/** A launcher for an nft that claims to be 1.0.2. */
+const OLD_HOST = `if [ "$2" = --version ]; then echo "nftables v1.0.2 (Lester Gooch)"; else exec "$@"; fi`;
+const LIST = `const { TableDriver } = await import("${import.meta.resolve("@ringwall/nftables")}");
+  const listing = new TableDriver({ table: "inet plain" }).lister.listFull();
+  console.log(await listing.then((live) => live.frame.size, (error) => error.message));`;
 
 kernelSuite("listing a table", () => {
   let lab: Netlab;
@@ -23,8 +26,7 @@ kernelSuite("listing a table", () => {
   const nft = (script: string) => runIn(netns, ["nft", "-f", "-"], `${script}\n`);
   const command = (...launcher: string[]) => inNetns(netns, [...launcher, "nft"]);
   const onOldHost = () => command("sh", "-c", OLD_HOST, "sh");
-  const listerOf = (table: string, runs = command()) =>
-    new TableDriver({ table, nft: runs }).lister;
+  const listerOf = (table: string) => new TableDriver({ table, nft: command() }).lister;
 
   beforeAll(async () => {
     lab = await Netlab.open("li");
@@ -58,13 +60,12 @@ kernelSuite("listing a table", () => {
       map drops { type ipv4_addr : verdict; elements = { 10.0.0.1 : drop }; }
       set ranges { type ipv4_addr; flags interval; elements = { 10.0.0.3-10.0.1.8, 250.0.0.1-255.255.255.255 }; }
     }`);
-    const [dumped, printed] = await Promise.all(
-      [command(), onOldHost()].map(async (runs) => {
-        const members = [...((await listerOf("inet kinds", runs).listFull())?.members ?? [])];
-        return JSON.parse(
-          JSON.stringify(members, (key, value) => (key === "bytes" ? undefined : value)),
-        );
-      }),
+    const json = await runIn(netns, ["nft", "-j", "-n", "list table inet kinds"]);
+    const [dumped, printed] = [await listerOf("inet kinds").listFull(), readNftListing(json)].map(
+      ({ members }) =>
+        JSON.parse(
+          JSON.stringify([...members], (key, value) => (key === "bytes" ? undefined : value)),
+        ),
     );
     expect(dumped).toHaveLength(5);
     expect(dumped).toEqual(printed);
@@ -90,23 +91,40 @@ kernelSuite("listing a table", () => {
 
   it("needs only CAP_NET_ADMIN, and says so if that is missing", async () => {
     await nft("add table inet plain");
-    const permitted = command(...UNPRIVILEGED, ...NET_ADMIN);
-    expect(await canReadNetlink(permitted)).toBe(true);
-    expect(await listerOf("inet plain", permitted).listFull()).toBeDefined();
-    await expect(listerOf("inet plain", command(...UNPRIVILEGED)).listFull()).rejects.toMatchObject(
-      { isPermissionDenied: true },
-    );
+    const listWith = (capabilities: string) =>
+      runIn(
+        netns,
+        ["setpriv", `--bounding-set=${capabilities}`, process.execPath, "--input-type=module"],
+        LIST,
+      );
+    expect((await listWith("-all,+net_admin")).trim()).toBe("1");
+    expect(await listWith("-all")).toMatch(/^the table can't be listed: .* CAP_NET_ADMIN/);
   });
 
-  it("monitors with nft on a host without Perl", async () => {
-    expect(await canReadNetlink(onOldHost())).toBe(false);
-    let isReported = false;
-    const unwatch = new TableDriver({ table: "inet watched", nft: onOldHost() }).watch(() => {
-      isReported = true;
-    });
-    await eventually("the monitor reports a change", async () => {
-      await nft("table inet watched { chain input { counter; }; }");
-      return isReported;
-    }).finally(unwatch);
+  it("checks the whole table after the kernel has dropped events", async () => {
+    const table = addressTable("inet flooded", ["10.0.0.1"]);
+    const driver = new TableDriver({ table: table.name, nft: command() });
+    let reports = 0;
+    onTestFinished(
+      driver.watch(() => {
+        reports += 1;
+      }),
+    );
+    await driver.install(table);
+    expect(await driver.repair(table)).toEqual(NO_DRIFT);
+    const elements = manyAddresses(60_000).join();
+    const flood = `table inet flood { set s { type ipv4_addr; elements = { ${elements} }; }; }\n`;
+    const [binary, ...args] = command();
+    // This process reads no event meanwhile, so the socket is full when its table is changed.
+    for (const input of [
+      ...Array(10).fill(`table inet flood\ndelete table inet flood\n${flood}`),
+      "flush set inet flooded hosts4\n",
+    ])
+      execFileSync(binary, [...args, "-f", "-"], { input });
+    expect((await driver.repair(table)).detail).toContain("set hosts4 differs");
+    await eventually("the loss is reported", () => reports > 0);
+    const before = reports;
+    await nft("add chain inet flooded later");
+    await eventually("a later change is reported", () => reports > before);
   });
 });

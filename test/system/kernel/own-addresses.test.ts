@@ -1,7 +1,7 @@
 /** The rules for a kernel without `fib`, on this one. The qemu suite has a kernel that really lacks it. */
 
 import { runProgram } from "@ringwall/basics/run-program";
-import { fullScript, matchesModel, readLiveTable } from "@ringwall/nftables";
+import { fullScript, matchesModel } from "@ringwall/nftables";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { compileNftables } from "../../../packages/host/host-table/src/table/compile.ts";
 import {
@@ -11,6 +11,7 @@ import {
 import type { OwnAddresses } from "../../../packages/host/nftables/src/kernel/own-addresses.ts";
 import { DnsPeer } from "../../support/dns/dns-peer.ts";
 import { ADDRESSES, GuestLab, peersOf } from "../../support/kernel/guest-lab.ts";
+import { readNftListing } from "../../support/kernel/nft-listing.ts";
 import { enforced } from "../../support/kernel/policies.ts";
 import { LAYOUTS } from "../../support/kernel/table-layouts.ts";
 import { kernelSuite } from "./kernel-suite.ts";
@@ -65,7 +66,7 @@ kernelSuite("rules that name the host's own addresses", () => {
         60_000,
       );
       expect(errorText).toBe("");
-      expect(matchesModel(table, readLiveTable(output))).toBe(true);
+      expect(matchesModel(table, readNftListing(output))).toBe(true);
     },
   );
 

@@ -4,6 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { inNetns, Netlab } from "@ringwall/devenv";
 import {
+  formatTransaction,
   planReload,
   planUpdate,
   regularChain,
@@ -62,7 +63,7 @@ kernelSuite("the table contract", () => {
 
     it("changes only elements if only addresses change", async () => {
       const update = planUpdate(table, next);
-      expect(update?.transactions.join("")).toMatch(
+      expect(formatTransaction(name, update.transactions.flat())).toMatch(
         /^((add|delete) (element .*|chain .* body_\w+)\n)+$/,
       );
       expect(await driver.install(next, update)).toMatchObject({ ok: true, scope: "elements" });
@@ -83,7 +84,9 @@ kernelSuite("the table contract", () => {
       await nft(`add chain ${name} foreign; add rule ${name} ${base?.name} jump foreign`);
       const live = await driver.lister.listTerse();
       const reload = live && planReload(next, live, new Set(dynamic?.slice(0, 1)));
-      expect(reload?.transactions).toEqual([expect.not.stringContaining("delete table")]);
+      expect(reload?.transactions.map((each) => formatTransaction(name, each))).toEqual([
+        expect.not.stringContaining("delete table"),
+      ]);
       expect(await driver.load(next, reload)).toMatchObject({ ok: true, errorText: "" });
       expect(await driver.repair(next)).toEqual(NO_DRIFT);
       if (dynamic) expect(await driver.lister.listElements(dynamic[0])).toHaveLength(1);
@@ -93,8 +96,8 @@ kernelSuite("the table contract", () => {
       const plan = async () => planReload(next, await driver.lister.listTerse(), new Set());
       for (let done = 1; done <= 3; done += 1) {
         const { transactions, staging: { before = [], after = [] } = {} } = await plan();
-        for (const script of [...before, ...transactions, ...after].slice(0, done))
-          await nft(script);
+        for (const each of [...before, ...transactions, ...after].slice(0, done))
+          await nft(formatTransaction(name, each));
         expect(await driver.load(next, await plan())).toMatchObject({ ok: true, errorText: "" });
         expect(await driver.repair(next)).toEqual(NO_DRIFT);
         expect([...(await driver.lister.listTerse()).members.keys()].sort()).toEqual(

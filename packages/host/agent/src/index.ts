@@ -60,12 +60,12 @@ export {
   SCRIPT_FILE,
   updateHostsFile,
 } from "@ringwall/host-table";
+export { requireNetlink } from "@ringwall/netlink";
 export {
   type AgentTraffic,
   agentExemptions,
   type Casualty,
   type Connection,
-  canReadNetlink,
   formatAlwaysAccept,
   KernelSupport,
   listFlows,

@@ -32,39 +32,40 @@ export interface EventSocketOptions {
   readonly received?: () => void;
   /**
    * Called if events were lost (`ENOBUFS`), or if one is malformed, which includes any that makes `receive`
-   * throw. The socket goes on with the later events.
+   * throw. The kernel drops events until the socket is empty, so the call comes then. None is missed after it.
    */
   readonly lost: (error: AgentError) => void;
 }
 
 /** Receives what the kernel sends unasked, from the moment of its creation. It keeps no process alive. */
 export class EventSocket {
-  readonly fd: number;
+  readonly #fd: number;
   readonly #options: EventSocketOptions;
-  /** Undefined once the socket is closed. */
-  #unwatch: (() => void) | undefined;
+  readonly #unwatch: () => void;
+  #isClosed = false;
+  #loss: AgentError | undefined;
 
   /** Throws an `AgentError` if the socket cannot be opened. */
   constructor(options: EventSocketOptions) {
     const { protocol, netns, groups = [], bufferBytes = DEFAULT_BUFFER_BYTES } = options;
     this.#options = options;
     try {
-      this.fd = openNetlink(protocol, netns, bufferBytes);
+      this.#fd = openNetlink(protocol, netns, bufferBytes);
     } catch (thrown) {
       throw KernelError.wrap(thrown);
     }
     try {
-      if (options.mayOverflow) setOption(this.fd, SOL_NETLINK, NETLINK_OPTION.noEnobufs, 1);
+      if (options.mayOverflow) setOption(this.#fd, SOL_NETLINK, NETLINK_OPTION.noEnobufs, 1);
       for (const group of groups) this.join(group);
-      this.#unwatch = watchReadable(this.fd, () => this.#readSlice());
+      this.#unwatch = watchReadable(this.#fd, () => this.#readSlice());
     } catch (thrown) {
-      closeSync(this.fd);
+      closeSync(this.#fd);
       throw KernelError.wrap(thrown);
     }
   }
 
   join(group: number): void {
-    setOption(this.fd, SOL_NETLINK, NETLINK_OPTION.addMembership, group);
+    setOption(this.#fd, SOL_NETLINK, NETLINK_OPTION.addMembership, group);
   }
 
   /**
@@ -72,7 +73,7 @@ export class EventSocket {
    * kernel queues an event before the change that causes it returns, so that is when the socket is empty.
    */
   async catchUp(): Promise<boolean> {
-    for (let slice = 0; slice < MAX_CATCH_UP_SLICES && this.#unwatch; slice += 1) {
+    for (let slice = 0; slice < MAX_CATCH_UP_SLICES && !this.#isClosed; slice += 1) {
       if (this.#readSlice()) return true;
       await nextTurn();
     }
@@ -81,9 +82,9 @@ export class EventSocket {
 
   /** Sends messages for which the kernel does not wait. Their answers go to `receive`. */
   send(messages: Buffer): void {
-    if (this.#unwatch === undefined) return;
+    if (this.#isClosed) return;
     try {
-      writeSync(this.fd, messages);
+      writeSync(this.#fd, messages);
     } catch (thrown) {
       throw KernelError.wrap(thrown);
     }
@@ -91,26 +92,31 @@ export class EventSocket {
 
   /** Nothing is received after this call. Resolves once the kernel has closed the socket. Never rejects. */
   async close(): Promise<void> {
-    if (this.#unwatch === undefined) return;
+    if (this.#isClosed) return;
     this.#unwatch();
-    this.#unwatch = undefined;
-    await promisify(close)(this.fd).catch(() => undefined);
+    this.#isClosed = true;
+    await promisify(close)(this.#fd).catch(() => undefined);
   }
 
   /** Returns true if it has read all that there is. */
   #readSlice(): boolean {
     const endMs = performance.now() + SLICE_MS;
     let isEmpty = false;
-    while (!isEmpty && this.#unwatch && performance.now() < endMs) {
+    while (!isEmpty && !this.#isClosed && performance.now() < endMs) {
       try {
-        const messages = receive(this.fd);
+        const messages = receive(this.#fd);
         isEmpty = messages === undefined;
-        for (const message of messages ?? []) if (this.#unwatch) this.#options.receive(message);
+        for (const message of messages ?? []) if (!this.#isClosed) this.#options.receive(message);
       } catch (thrown) {
-        this.#options.lost(KernelError.wrap(thrown));
+        this.#loss ??= KernelError.wrap(thrown);
       }
     }
     this.#options.received?.();
+    const loss = isEmpty ? this.#loss : undefined;
+    if (loss !== undefined) {
+      this.#loss = undefined;
+      this.#options.lost(loss);
+    }
     return isEmpty;
   }
 }

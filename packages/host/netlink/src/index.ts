@@ -3,5 +3,12 @@ export { hasErrno, KernelError } from "./kernel-error.ts";
 export * from "./messages.ts";
 export * from "./netfilter.ts";
 export { type Netns, netnsOf } from "./netns.ts";
-export { type Answers, MAX_SEND_BYTES, RequestSocket, withSocket } from "./request-socket.ts";
+export {
+  type Answers,
+  MAX_SEND_BYTES,
+  RequestSocket,
+  requireNetlink,
+  withSocket,
+} from "./request-socket.ts";
+export { ReusedSocket } from "./reused-socket.ts";
 export { type Syn, sendSyn } from "./send-syn.ts";

@@ -50,7 +50,11 @@ function libc(): Libc {
     return loaded;
   } catch (cause) {
     const reason = messageOf(cause).split("\n")[0];
-    throw new AgentError("backend-unavailable", `netlink is not available: ${reason}`, { cause });
+    throw new AgentError(
+      "backend-unavailable",
+      `the module for sockets cannot be loaded: ${reason}`,
+      { cause },
+    );
   }
 }
 

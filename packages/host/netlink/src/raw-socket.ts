@@ -13,7 +13,11 @@ export type NetlinkProtocol = keyof typeof PROTOCOLS;
 const AF_NETLINK = 16;
 const SOCK_RAW = 3;
 const SOL_SOCKET = 1;
-const [SO_RCVBUF, SO_RCVBUFFORCE] = [8, 33];
+/** SO_SNDBUF and SO_RCVBUF, which a sysctl caps, and their variants that need a privilege instead. */
+const BUFFER_OPTIONS = {
+  send: { capped: 7, forced: 32 },
+  receive: { capped: 8, forced: 33 },
+} as const;
 export const SOL_NETLINK = 270;
 export const NETLINK_OPTION = { addMembership: 1, noEnobufs: 5, capAck: 10 } as const;
 const SOCKADDR_NL_BYTES = 12;
@@ -33,13 +37,7 @@ let scratch: Buffer | undefined;
 export function openNetlink(protocol: NetlinkProtocol, netns: Netns, bufferBytes: number): number {
   const fd = openSocket(netns, AF_NETLINK, SOCK_RAW, PROTOCOLS[protocol]);
   try {
-    try {
-      setOption(fd, SOL_SOCKET, SO_RCVBUFFORCE, bufferBytes);
-    } catch (thrown) {
-      if (!hasErrno(thrown, "EPERM")) throw thrown;
-      // Without the privilege, net.core.rmem_max caps the size.
-      setOption(fd, SOL_SOCKET, SO_RCVBUF, bufferBytes);
-    }
+    setBufferSize(fd, "receive", bufferBytes);
     // An error would otherwise repeat its whole request.
     setOption(fd, SOL_NETLINK, NETLINK_OPTION.capAck, 1);
     const address = Buffer.alloc(SOCKADDR_NL_BYTES);
@@ -49,6 +47,15 @@ export function openNetlink(protocol: NetlinkProtocol, netns: Netns, bufferBytes
   } catch (thrown) {
     closeSync(fd);
     throw thrown;
+  }
+}
+
+export function setBufferSize(fd: number, buffer: "send" | "receive", bytes: number): void {
+  try {
+    setOption(fd, SOL_SOCKET, BUFFER_OPTIONS[buffer].forced, bytes);
+  } catch (thrown) {
+    if (!hasErrno(thrown, "EPERM")) throw thrown;
+    setOption(fd, SOL_SOCKET, BUFFER_OPTIONS[buffer].capped, bytes);
   }
 }
 

@@ -1,7 +1,7 @@
 import { close, write, writeSync } from "node:fs";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { promisify } from "node:util";
-import { Semaphore } from "@ringwall/basics";
+import { AgentError, messageOf, Semaphore } from "@ringwall/basics";
 import { KernelError } from "./kernel-error.ts";
 import { CONTROL, errnoOf, FLAG, flagsOf, sequenceOf, setSequence, typeOf } from "./messages.ts";
 import type { Netns } from "./netns.ts";
@@ -11,11 +11,11 @@ import {
   openNetlink,
   receive,
   SLICE_MS,
+  setBufferSize,
 } from "./raw-socket.ts";
 
-/** The most bytes in one `send`. The kernel refuses more than net.core.wmem_default, which is 208 KiB. */
+/** A `send` of this size needs no larger buffer than the default, and its errors all fit into the socket. */
 export const MAX_SEND_BYTES: number = 128 * 1024;
-/** Holds an error for each message of a full `send`. */
 const BUFFER_BYTES = 4 << 20;
 
 const writeInThread = promisify(write);
@@ -65,7 +65,9 @@ export class RequestSocket {
   send(requests: readonly Buffer[]): Promise<Answers> {
     return this.#exclusively(async () => {
       for (const [index, request] of requests.entries()) setSequence(request, index);
-      await writeInThread(this.#fd, Buffer.concat(requests));
+      const datagram = Buffer.concat(requests);
+      if (datagram.length > MAX_SEND_BYTES) setBufferSize(this.#fd, "send", datagram.length);
+      await writeInThread(this.#fd, datagram);
       const replies: Buffer[] = [];
       const failures: Answers["failures"][number][] = [];
       for (let messages = receive(this.#fd); messages; messages = receive(this.#fd)) {
@@ -105,6 +107,11 @@ export class RequestSocket {
     });
     if (last !== undefined) throw last;
     return (flags & FLAG.interrupted) === 0;
+  }
+
+  /** False once the socket is closed, or a call has failed halfway. */
+  get isUsable(): boolean {
+    return this.#ended === undefined;
   }
 
   /** Closes the socket after the calls that have been made. The kernel may wait then, so a thread does it. */
@@ -156,6 +163,16 @@ export async function withSocket<Result>(
     throw KernelError.wrap(thrown);
   } finally {
     socket.close();
+  }
+}
+
+/** Throws an `AgentError` that says why, if this process cannot open a netfilter socket. */
+export function requireNetlink(): void {
+  try {
+    new RequestSocket("netfilter", undefined).close();
+  } catch (cause) {
+    const message = `netlink is required to enforce policies, but ${messageOf(cause)}`;
+    throw new AgentError("backend-unavailable", message, { cause });
   }
 }
 

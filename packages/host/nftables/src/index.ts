@@ -10,7 +10,7 @@ export type { Casualty } from "./kernel/kernel-options.ts";
 export { KernelSupport } from "./kernel/kernel-support.ts";
 export { readLocalRoutes } from "./kernel/own-addresses.ts";
 export type { NetworkPart } from "./netlink/network-events.ts";
-export { canReadNetlink, readGeneration } from "./netlink/requests.ts";
+export { readGeneration } from "./netlink/requests.ts";
 export { forgetListings, listCached } from "./network/listing-cache.ts";
 export { watchNetwork } from "./network/network-monitor.ts";
 export * from "./planner/plan-reload.ts";
@@ -100,6 +100,12 @@ export {
   WITHOUT_SYN,
 } from "./rules/reversed.ts";
 export { UNTRACKED_DNS_ANSWERS, UNTRACKED_DNS_QUERY } from "./rules/untracked-dns.ts";
+export {
+  type Command,
+  formatTransaction,
+  scriptCommands,
+  type Transaction,
+} from "./table/commands.ts";
 export { findDifferences, matchesModel } from "./table/compare.ts";
 export {
   commentOf,
@@ -107,7 +113,6 @@ export {
   type LiveRule,
   type LiveTable,
   lastListing,
-  readLiveTable,
   terseListCommand,
 } from "./table/live-table.ts";
 export { elementCommands, fullScript, tableScript, toScript } from "./table/script.ts";

@@ -1,19 +1,20 @@
 import {
   findDifferences,
+  formatTransaction,
   fullScript,
   matchesModel,
-  planRewrite,
   planUpdate,
-  readLiveTable,
+  rewriteScript,
 } from "@ringwall/nftables";
 import { expect, it } from "vitest";
 import { encodeDump } from "../../../../packages/host/nftables/src/netlink/messages.ts";
 import type { Dump } from "../../../../packages/host/nftables/src/netlink/requests.ts";
 import { TableDump } from "../../../../packages/host/nftables/src/netlink/table-dump.ts";
+import { readNftListing } from "../../../support/kernel/nft-listing.ts";
 import { LAYOUTS } from "../../../support/kernel/table-layouts.ts";
 import { nftCommand, type VirtualMachine } from "../machine/virtual-machine.ts";
 
-/** Sends one request, and prints each message of the dump in hexadecimal. The relay would need a stream. */
+/** Sends one request, and prints each message of the dump in hexadecimal. */
 const PRINT_DUMP = `socket(S, 16, 3, 12); send(S, pack("H*", shift), 0);
   while (length $b or sysread(S, $b, 65536)) {
     ($length, $type) = unpack("LS", $b);
@@ -26,9 +27,14 @@ export function layoutCases(vm: () => VirtualMachine): void {
   it.each(LAYOUTS)("loads, updates and lists the table of $name", async ({ build }) => {
     const table = build(["198.51.100.1/32", "198.51.100.3/32", "2001:db8::/64"]);
     const next = build(["198.51.100.1/32", "198.51.100.5/32", "2001:db8::/64"]);
-    const scripts = [fullScript(table), ...(planUpdate(table, next)?.transactions ?? [])];
+    const scripts = [
+      fullScript(table),
+      ...(planUpdate(table, next)?.transactions ?? []).map((each) =>
+        formatTransaction(table.name, each),
+      ),
+    ];
     await vm().sh(...scripts.map(nftCommand));
-    const live = readLiveTable(await vm().sh(`nft -j -n list table ${table.name}`));
+    const live = readNftListing(await vm().sh(`nft -j -n list table ${table.name}`));
     expect(live && matchesModel(next, live)).toBe(true);
     expect(findDifferences(next, live?.frame, live)).toEqual([]);
   });
@@ -47,7 +53,7 @@ export function layoutCases(vm: () => VirtualMachine): void {
       const reader = new TableDump(dump, table.name);
       await vm().sh(nftCommand(fullScript(table)));
       const reference = await reader.readTable("terse");
-      await vm().sh(nftCommand(planRewrite(table).transactions.join("")));
+      await vm().sh(nftCommand(rewriteScript(table)));
       if (dynamic)
         await vm().sh(nftCommand(`add element ${table.name} ${dynamic[0]} { ${dynamic[1]} }`));
       const live = await reader.readTable("full");

@@ -1,20 +1,18 @@
 /** The numbers are from linux/netfilter/{nfnetlink_queue,nfnetlink_log,nf_tables,xt_NFQUEUE}.h. */
 import {
-  ACKNOWLEDGED_REQUEST,
   attributesOf,
   encodeAttribute,
-  encodeMessage,
-  type PacketFallbacks,
-  parseTableId,
-  REQUEST,
+  encodeNetfilterMessage,
+  encodeNumbers,
+  FLAG,
   readString,
   typeOf,
-} from "@ringwall/nftables/netlink";
+} from "@ringwall/netlink";
+import { asTransaction, parseTableId } from "@ringwall/nftables/messages";
 import { MAX_QUEUED_PACKETS } from "../limits.ts";
+import type { RelayOptions } from "../relay/protocol.ts";
 
 const TYPES = {
-  beginBatch: 16,
-  endBatch: 17,
   queued: 0x300,
   verdict: 0x301,
   configureQueue: 0x302,
@@ -37,8 +35,6 @@ const FAIL_OPEN = 1;
 /** Spares the kernel from splitting offloaded packets and computing their checksums. */
 const KEEP_OFFLOADS = 4;
 const COPY_WHOLE_PACKETS = Buffer.of(0, 0, 0xff, 0xff, 2, 0);
-const NFTABLES = 10;
-const CREATE_AND_APPEND = 0xc00;
 
 export type SeenPacket =
   | { readonly kind: "held"; readonly bytes: Buffer; readonly id: number }
@@ -55,45 +51,45 @@ export function decodePacket(message: Buffer): SeenPacket | undefined {
 }
 
 export function bindQueue(resource: number): Buffer {
-  return encodeMessage({ type: TYPES.configureQueue, flags: ACKNOWLEDGED_REQUEST, resource }, [
+  return encodeNetfilterMessage({ type: TYPES.configureQueue, flags: FLAG.acknowledge, resource }, [
     encodeAttribute(QUEUE.command, Buffer.of(BIND, 0, 0, 0)),
     encodeAttribute(QUEUE.copy, COPY_WHOLE_PACKETS),
-    encodeAttribute(QUEUE.length, numbers(MAX_QUEUED_PACKETS)),
-    encodeAttribute(QUEUE.mask, numbers(FAIL_OPEN | KEEP_OFFLOADS)),
-    encodeAttribute(QUEUE.flags, numbers(FAIL_OPEN | KEEP_OFFLOADS)),
+    encodeAttribute(QUEUE.length, encodeNumbers(MAX_QUEUED_PACKETS)),
+    encodeAttribute(QUEUE.mask, encodeNumbers(FAIL_OPEN | KEEP_OFFLOADS)),
+    encodeAttribute(QUEUE.flags, encodeNumbers(FAIL_OPEN | KEEP_OFFLOADS)),
   ]);
 }
 
 /** Copies are not batched, so a query always arrives before its answer. */
 export function bindLogGroup(resource: number): Buffer {
-  return encodeMessage({ type: TYPES.configureLog, flags: ACKNOWLEDGED_REQUEST, resource }, [
+  return encodeNetfilterMessage({ type: TYPES.configureLog, flags: FLAG.acknowledge, resource }, [
     encodeAttribute(LOG.command, Buffer.of(BIND)),
     encodeAttribute(LOG.copy, COPY_WHOLE_PACKETS),
-    encodeAttribute(LOG.threshold, numbers(1)),
+    encodeAttribute(LOG.threshold, encodeNumbers(1)),
   ]);
 }
 
 export function releaseUpTo(resource: number, id: number): Buffer {
-  return encodeMessage({ type: TYPES.verdicts, flags: REQUEST, resource }, [
-    encodeAttribute(QUEUED.verdict, numbers(ACCEPT, id)),
+  return encodeNetfilterMessage({ type: TYPES.verdicts, resource }, [
+    encodeAttribute(QUEUED.verdict, encodeNumbers(ACCEPT, id)),
   ]);
 }
 
 /** Releases one packet with other contents. */
 export function releaseAs(resource: number, id: number, packet: Buffer): Buffer {
-  return encodeMessage({ type: TYPES.verdict, flags: REQUEST, resource }, [
-    encodeAttribute(QUEUED.verdict, numbers(ACCEPT, id)),
+  return encodeNetfilterMessage({ type: TYPES.verdict, resource }, [
+    encodeAttribute(QUEUED.verdict, encodeNumbers(ACCEPT, id)),
     encodeAttribute(QUEUED.payload, packet),
   ]);
 }
 
 /** The kernel refuses these messages if the queue belongs to another socket. */
-export function queueFallbacks(resource: number): PacketFallbacks {
+export function queueFallbacks(resource: number): Omit<RelayOptions, "netns"> {
   // Ids wrap around, and a verdict covers the half before its id.
   const releaseAll = [2 ** 31 - 1, 2 ** 32 - 1, 2 ** 31 - 1].map((id) => releaseUpTo(resource, id));
   // A queue without room lets every packet pass.
-  const shut = encodeMessage({ type: TYPES.configureQueue, flags: REQUEST, resource }, [
-    encodeAttribute(QUEUE.length, numbers(0)),
+  const shut = encodeNetfilterMessage({ type: TYPES.configureQueue, resource }, [
+    encodeAttribute(QUEUE.length, encodeNumbers(0)),
   ]);
   return { onSilence: Buffer.concat(releaseAll), onExit: Buffer.concat([shut, ...releaseAll]) };
 }
@@ -106,29 +102,21 @@ export function appendQueueTarget(table: string, chain: string, queue: number): 
     encodeAttribute(EXPRESSION.name, "target"),
     encodeAttribute(EXPRESSION.data, [
       encodeAttribute(TARGET.name, "NFQUEUE"),
-      encodeAttribute(TARGET.revision, numbers(3)),
+      encodeAttribute(TARGET.revision, encodeNumbers(3)),
       encodeAttribute(
         TARGET.options,
         Buffer.from(Uint16Array.of(queue, queueCount, BYPASS, 0).buffer),
       ),
     ]),
   ]);
-  return [
-    encodeMessage({ type: TYPES.beginBatch, flags: REQUEST, resource: NFTABLES }),
-    encodeMessage(
-      { type: TYPES.newRule, flags: ACKNOWLEDGED_REQUEST | CREATE_AND_APPEND, family },
+  return asTransaction([
+    encodeNetfilterMessage(
+      { type: TYPES.newRule, flags: FLAG.acknowledge | FLAG.create | FLAG.append, family },
       [
         encodeAttribute(RULE.table, name),
         encodeAttribute(RULE.chain, chain),
         encodeAttribute(RULE.expressions, [target]),
       ],
     ),
-    encodeMessage({ type: TYPES.endBatch, flags: REQUEST, resource: NFTABLES }),
-  ];
-}
-
-function numbers(...values: number[]): Buffer {
-  const bytes = Buffer.alloc(4 * values.length);
-  for (const [index, value] of values.entries()) bytes.writeUInt32BE(value, 4 * index);
-  return bytes;
+  ]);
 }

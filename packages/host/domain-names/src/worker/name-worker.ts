@@ -1,4 +1,5 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
+import { netnsOf } from "@ringwall/netlink";
 import type { Answer } from "../answers/answer.ts";
 import { Exchanges } from "../answers/exchanges.ts";
 import { readAddress } from "../answers/ip-packet.ts";
@@ -50,7 +51,7 @@ export class NameWorker {
   async open(): Promise<Channel> {
     await this.close();
     await this.#commands.connect();
-    const queue = await PacketQueue.open(this.#nft, {
+    const queue = await PacketQueue.open(netnsOf(this.#nft), {
       packet: (packet) => this.#read(packet),
       heartbeat: () => {
         if (this.#isHolding) this.#commands.send("hold");

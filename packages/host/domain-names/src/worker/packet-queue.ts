@@ -1,12 +1,14 @@
 import { getSystemErrorName } from "node:util";
 import {
-  encodeNoop,
-  HEADER_BYTES,
-  MESSAGE,
-  type Relay,
-  startRelay,
+  CONTROL,
+  encodeMessage,
+  errnoOf,
+  FLAG,
+  type Netns,
+  sequenceOf,
+  setSequence,
   typeOf,
-} from "@ringwall/nftables/netlink";
+} from "@ringwall/netlink";
 import {
   appendQueueTarget,
   bindLogGroup,
@@ -17,15 +19,16 @@ import {
   releaseUpTo,
   type SeenPacket,
 } from "../kernel/queue-messages.ts";
+import { Relay } from "../relay/relay.ts";
 
 /** The queue and the log group take the first of these numbers that is free for both. */
 const FIRST_NUMBER = 21_079;
 const LAST_NUMBER = FIRST_NUMBER + 7;
-const SEQUENCE_OFFSET = 8;
 const TICK_MS = 250;
 /** Ticks are counted, not timed, so that a pause of the whole process is no failure. */
 const MAX_SILENT_TICKS = 40;
-const NO_PERL = "perl cannot open a netlink socket: install perl-base or perl-interpreter";
+/** A relay gets this many more ticks to start. */
+const START_TICKS = 200;
 
 export interface PacketListener {
   /** A held packet is released after this returns, or else the packet that it returns. */
@@ -43,14 +46,14 @@ export class PacketQueue {
   readonly #listener: PacketListener;
   readonly #requests = new Map<number, (error: string | undefined) => void>();
   #sequence = 0;
-  #silentTicks = 0;
+  #silentTicks = -START_TICKS;
   #hasEnded = false;
   #lastHeld: number | undefined;
 
-  static async open(nft: readonly string[], listener: PacketListener): Promise<PacketQueue> {
+  static async open(netns: Netns, listener: PacketListener): Promise<PacketQueue> {
     for (let number = FIRST_NUMBER; number <= LAST_NUMBER; number++) {
-      const queue = new PacketQueue(nft, number, listener);
-      if (!(await queue.#relay.isSupported)) throw new Error(NO_PERL);
+      const queue = new PacketQueue(netns, number, listener);
+      await queue.#relay.opened;
       const error =
         (await queue.#request(bindLogGroup(number))) ?? (await queue.#request(bindQueue(number)));
       if (error === undefined) return queue;
@@ -66,30 +69,27 @@ export class PacketQueue {
     );
   }
 
-  private constructor(nft: readonly string[], number: number, listener: PacketListener) {
-    // A wrapper around nft is fine here: the self-test fails if it acts on another namespace.
-    const relay = startRelay([...nft.slice(0, -1), "nft"], queueFallbacks(number), (message) =>
-      this.#receive(message),
-    );
-    if (relay === undefined) throw new Error("big-endian hosts are not supported");
+  private constructor(netns: Netns, number: number, listener: PacketListener) {
     this.number = number;
     this.#listener = listener;
-    this.#relay = relay;
+    this.#relay = new Relay({ netns, ...queueFallbacks(number) }, (messages) => {
+      this.#silentTicks = 0;
+      for (const message of messages) this.#receive(message);
+      // One verdict covers all packets of one read.
+      this.#release();
+    });
     const timer = setInterval(() => this.#tick(), TICK_MS);
-    this.ended = new Promise((resolve) => {
-      relay.child.once("close", () => {
-        clearInterval(timer);
-        this.#hasEnded = true;
-        for (const settle of this.#requests.values()) settle("EPIPE");
-        resolve();
-      });
+    this.ended = this.#relay.ended.then(() => {
+      clearInterval(timer);
+      this.#hasEnded = true;
+      for (const settle of this.#requests.values()) settle("EPIPE");
     });
   }
 
   /** Resolves once all packets that the kernel has sent so far are handled and released. */
   async drain(): Promise<void> {
+    // The second request follows the verdict for the packets that came with the first answer.
     await this.#request(encodeNoop());
-    this.#release();
     await this.#request(encodeNoop());
   }
 
@@ -101,7 +101,7 @@ export class PacketQueue {
 
   /** The relay releases the remaining packets as it exits. */
   close(): Promise<void> {
-    this.#relay.child.stdin.end();
+    this.#relay.stop();
     return this.ended;
   }
 
@@ -109,50 +109,52 @@ export class PacketQueue {
   #request(...messages: Buffer[]): Promise<string | undefined> {
     if (this.#hasEnded) return Promise.resolve("EPIPE");
     const sequence = ++this.#sequence;
-    for (const message of messages) message.writeUInt32LE(sequence, SEQUENCE_OFFSET);
-    this.#relay.child.stdin.write(Buffer.concat(messages));
+    for (const message of messages) setSequence(message, sequence);
+    this.#relay.send(Buffer.concat(messages));
     return new Promise((resolve) => this.#requests.set(sequence, resolve));
   }
 
   #tick(): void {
-    if (++this.#silentTicks > MAX_SILENT_TICKS) this.#relay.child.kill("SIGKILL");
+    if (++this.#silentTicks > MAX_SILENT_TICKS) this.#relay.kill();
     void this.#request(encodeNoop()).then((error) => {
       if (error === undefined) this.#listener.heartbeat();
     });
   }
 
   #receive(message: Buffer): void {
-    this.#silentTicks = 0;
-    if (typeOf(message) === MESSAGE.error) this.#acknowledge(message);
+    if (typeOf(message) === CONTROL.error) this.#acknowledge(message);
     const packet = decodePacket(message);
     if (packet === undefined) return;
     const replacement = this.#listener.packet(packet);
     if (packet.kind !== "held") return;
     if (replacement !== undefined) {
       this.#release();
-      this.#relay.child.stdin.write(releaseAs(this.number, packet.id, replacement));
+      this.#relay.send(releaseAs(this.number, packet.id, replacement));
       return;
     }
-    // One verdict covers all packets of one read.
-    if (this.#lastHeld === undefined) process.nextTick(() => this.#release());
     this.#lastHeld = packet.id;
   }
 
   #release(): void {
     if (this.#lastHeld === undefined) return;
-    this.#relay.child.stdin.write(releaseUpTo(this.number, this.#lastHeld));
+    this.#relay.send(releaseUpTo(this.number, this.#lastHeld));
     this.#lastHeld = undefined;
   }
 
   /** Replies come in order, so the reply to any earlier request was lost to a full socket. */
   #acknowledge(message: Buffer): void {
-    const acknowledged = message.readUInt32LE(SEQUENCE_OFFSET);
-    const code = message.readInt32LE(HEADER_BYTES);
+    const acknowledged = sequenceOf(message);
+    const errno = errnoOf(message);
     for (const [sequence, settle] of this.#requests) {
       if (sequence > acknowledged) break;
       this.#requests.delete(sequence);
       if (sequence < acknowledged) settle("ENOBUFS");
-      else settle(code < 0 ? getSystemErrorName(code) : undefined);
+      else settle(errno > 0 ? getSystemErrorName(-errno) : undefined);
     }
   }
+}
+
+/** Encodes a request that the kernel only acknowledges. */
+function encodeNoop(): Buffer {
+  return encodeMessage(CONTROL.noop, FLAG.acknowledge);
 }

@@ -1,4 +1,4 @@
-import { planUpdate, type Table } from "@ringwall/nftables";
+import { formatTransaction, planUpdate, type Table } from "@ringwall/nftables";
 import { EnforcementMode, RuleAction, RuleTier } from "@ringwall/wire";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
@@ -20,7 +20,9 @@ function plan(source: GuestTable, before?: CompiledTable): TablePlan {
 function steps(from: GuestTable, to: GuestTable): string[] | "compiled" {
   const { isCompiled, update, table } = plan(to, compile(from));
   if (isCompiled || update === undefined) return "compiled";
-  return update.transactions.map((script) => script.replaceAll(` ${table.name}`, "").trim());
+  return update.transactions.map((each) =>
+    formatTransaction(table.name, each).replaceAll(` ${table.name}`, "").trim(),
+  );
 }
 
 const one = (...rules: Rule[]) => guests([body(rules)]);
@@ -185,7 +187,8 @@ it("leads to the same rules as a compilation from scratch, over any series of ch
         if (isCompiled) seen.compiled += 1;
         else {
           const kernel = elementsOf(before);
-          for (const script of update?.transactions ?? []) run(script, kernel);
+          for (const each of update?.transactions ?? [])
+            run(formatTransaction(table.name, each), kernel);
           expect(kernel).toEqual(elementsOf(table));
           // The compiler finds nothing left to do, and the same bookkeeping.
           const again = compile(source, table);

@@ -1,4 +1,4 @@
-import { planFullLoad, planUpdate } from "@ringwall/nftables";
+import { formatTransaction, fullScript, planUpdate } from "@ringwall/nftables";
 import { EnforcementMode, RuleAction } from "@ringwall/wire";
 import { describe, expect, it } from "vitest";
 import type { GuestBinding, GuestTable } from "../guest-backend.ts";
@@ -14,7 +14,9 @@ function transactions(from: GuestTable, to: GuestTable): string[] {
   const before = compile(from);
   const update = planUpdate(before, compile(to, before));
   if (update === undefined) throw new Error("no safe update");
-  return update.transactions.map((script) => script.replaceAll(` ${TABLE}`, "").trim());
+  return update.transactions.map((each) =>
+    formatTransaction(TABLE, each).replaceAll(` ${TABLE}`, "").trim(),
+  );
 }
 
 const [A, B, C] = ["10.9.0.1/32", "10.9.0.2/32", "10.9.0.3/32"];
@@ -33,8 +35,9 @@ describe("a full load of the table of guests", () => {
       networks: ["10.244.0.0/24", "fd44::/64"],
     });
     const bindings = new Map(source.bindings).set("fd44::1", { workload: "pod-1", rules: web });
-    const { transactions } = planFullLoad(compile({ ...source, bindings }));
-    await expect(transactions.join("")).toMatchFileSnapshot("golden/guests.golden.nft");
+    await expect(fullScript(compile({ ...source, bindings }))).toMatchFileSnapshot(
+      "golden/guests.golden.nft",
+    );
   });
 
   it("sets no packet or conntrack mark while nothing is enforced", () => {
@@ -45,7 +48,7 @@ describe("a full load of the table of guests", () => {
         { closesUnbound: false },
       ),
     );
-    expect(planFullLoad(table).transactions.join("")).not.toMatch(/mark set/);
+    expect(fullScript(table)).not.toMatch(/mark set/);
   });
 
   it("keeps text that is not an address out of the script", () => {
@@ -53,7 +56,7 @@ describe("a full load of the table of guests", () => {
       guests([], { bindings: new Map([[address, { workload, rules: "open" }]]) });
     expect(() => compile(bound("10.0.0.1 }; flush ruleset", "a"))).toThrow("not an IP address");
     expect(() => compile(guests([], { networks: ["10.0.0.0/8 accept"] }))).toThrow("not a CIDR");
-    const [script] = planFullLoad(compile(bound("10.0.0.1", '" }; flush ruleset'))).transactions;
+    const script = fullScript(compile(bound("10.0.0.1", '" }; flush ruleset')));
     expect(script).not.toContain("; flush");
   });
 
@@ -197,7 +200,7 @@ describe("an allow rule that many bodies have", () => {
 
   it("is written once, unless it denies or few bodies have it", () => {
     const copies = (rules: GuestBody[]) =>
-      planFullLoad(compile(guests(rules))).transactions[0]?.match(/hosts4 .* dport 80 /g)?.length;
+      fullScript(compile(guests(rules))).match(/hosts4 .* dport 80 /g)?.length;
     expect(copies(bodies(50, [ALLOW, 80, [A]]))).toBe(1);
     expect(copies(bodies(3, [ALLOW, 80, [A]]))).toBe(3);
     expect(copies(bodies(50, [DENY, 80, [A]]))).toBe(50);

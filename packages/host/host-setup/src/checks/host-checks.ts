@@ -3,12 +3,12 @@ import { accessSync, constants, existsSync, readFileSync, statSync } from "node:
 import { platform, release } from "node:os";
 import {
   type Casualty,
-  canReadNetlink,
   conntrackUsage,
   KernelSupport,
   nftChecker,
+  requireNetlink,
 } from "@ringwall/agent";
-import { systemCode } from "@ringwall/basics";
+import { messageOf, systemCode } from "@ringwall/basics";
 import { NetworkReader } from "@ringwall/host-network";
 import type { Variables } from "../agent-settings.ts";
 import { AGENT_STATE_DIRECTORY } from "../agent-unit.ts";
@@ -81,7 +81,7 @@ export async function hostChecks(
           checkNftVersion(),
           await checkNftStatements(),
           ...(await checkKernelOptions()),
-          await checkNetlink(),
+          checkNetlink(),
           conntrackCheck(conntrackUsage()),
           addressCheck(environment, network),
           ...agentUnitChecks(),
@@ -118,14 +118,17 @@ function checkNftVersion(): Check {
     : warn("nft", "not installed", "install the package nftables on hosts that enforce policies");
 }
 
-async function checkNetlink(): Promise<Check> {
-  return (await canReadNetlink(["nft"]))
-    ? ok("netlink", "perl can open the socket through which an agent reads its tables")
-    : warn(
-        "netlink",
-        "an agent would list its tables with nft, which can stall while other programs change nftables",
-        "install perl on hosts that enforce policies",
-      );
+function checkNetlink(): Check {
+  try {
+    requireNetlink();
+    return ok("netlink", "an agent can open its sockets to the kernel");
+  } catch (error) {
+    return warn(
+      "netlink",
+      messageOf(error),
+      "an agent needs Linux on x64 or arm64, and a sandbox that allows AF_NETLINK",
+    );
+  }
 }
 
 async function checkNftStatements(): Promise<Check> {

@@ -7,6 +7,7 @@ import {
   needsStandIns,
   planFullLoad,
   planReload,
+  scriptCommands,
   TableDriver,
   type TableDriverOptions,
   type TableUpdate,
@@ -105,8 +106,8 @@ export class PolicyDriver<Model extends PolicyTable> extends TableDriver<Model> 
       elements.set(pattern, [...own.values()]);
       size += own.size;
     }
-    const [first = "", ...rest] = update.transactions;
-    const transactions = [first + fillScript(this.#name, elements), ...rest];
+    const [first = [], ...rest] = update.transactions;
+    const transactions = [[...first, ...scriptCommands(fillScript(this.#name, elements))], ...rest];
     return super.load(table, { ...update, transactions, size });
   }
 

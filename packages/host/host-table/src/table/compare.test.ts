@@ -1,4 +1,4 @@
-import { commentOf, findDifferences, readLiveTable } from "@ringwall/nftables";
+import { commentOf, findDifferences, type LiveTable, setNames } from "@ringwall/nftables";
 import { canonical } from "@ringwall/rendered";
 import { EnforcementMode, Protocol } from "@ringwall/wire";
 import { describe, expect, it } from "vitest";
@@ -26,23 +26,22 @@ function ruleset(...peerCidrs: string[]): Ruleset {
   );
 }
 
-/** Returns nft's JSON listing of a ruleset whose sets hold `members`. */
-function printed(of: Ruleset, members: Readonly<Record<string, readonly unknown[]>>, packets = 0) {
-  const names = of.chains.flatMap(({ name, rules }) =>
-    rules.map((rule) => `${name} ${commentOf(rule)}`),
-  );
-  const rules = names.map((name, handle) => {
-    const [chain = ""] = name.split(" ", 1);
-    const expr = [{ counter: { packets, bytes: packets * 60 } }, { accept: null }];
-    return { rule: { chain, handle, comment: name.slice(chain.length + 1), expr } };
-  });
-  const sets = [...of.addressSets, ...of.dynamicSets].map(({ name }, index) => ({
-    set: { name, handle: index, ...(members[name] ? { elem: members[name] } : {}) },
-  }));
-  const chains = [{ name: `body_${of.body}`, hook: "" }, ...of.chains].map(
-    ({ name, hook }, handle) => ({ chain: { name, handle, ...(hook && { hook }) } }),
-  );
-  return JSON.stringify({ nftables: [{ metainfo: {} }, ...sets, ...chains, ...rules] });
+/** Returns the listing of a ruleset whose sets hold `members`. */
+function listed(
+  of: Ruleset,
+  members: Readonly<Record<string, readonly unknown[]>>,
+  packets = 0n,
+): LiveTable {
+  return {
+    frame: new Map(of.chains.map(({ name, rules }) => [`chain ${name}`, rules.join()])),
+    body: of.body,
+    isDormant: false,
+    chains: new Map(of.chains.map(({ name, hook }) => [name, hook !== ""])),
+    rules: of.chains.flatMap(({ name, rules }) =>
+      rules.map((rule) => ({ chain: name, comment: commentOf(rule), packets })),
+    ),
+    members: new Map(setNames(of).map((name) => [name, members[name] ?? []])),
+  };
 }
 
 const PEERS = ["10.0.0.1/32", "10.0.0.2/32", "10.1.0.0/16", "fd00::1/128", "fd00:1::/32"];
@@ -55,11 +54,11 @@ const MEMBERS = {
 
 describe("differences", () => {
   const expected = ruleset(...PEERS);
-  const { frame } = readLiveTable(printed(expected, {}));
+  const { frame } = listed(expected, {});
   const look = (members: Readonly<Record<string, readonly unknown[]>>) =>
-    findDifferences(expected, frame, readLiveTable(printed(expected, members, 7)));
+    findDifferences(expected, frame, listed(expected, members, 7n));
 
-  it("ignores order, address notation, handles and counters", () => {
+  it("ignores order, address notation and counters", () => {
     expect(look(MEMBERS)).toEqual([]);
     const halves = [
       { range: ["10.1.0.0", "10.1.127.255"] },
@@ -93,17 +92,17 @@ describe("differences", () => {
 
   it("detects a missing table, a different policy, and changed or unverified chains", () => {
     expect(findDifferences(expected, frame, undefined)).toEqual(["the table is missing"]);
-    const other = readLiveTable(printed(ruleset("10.0.0.9/32"), {}));
+    const other = listed(ruleset("10.0.0.9/32"), {});
     expect(findDifferences(expected, frame, other)).toContain("another policy is in force");
     expect(findDifferences(expected, frame, other)).toContain("chains or rules differ");
-    const unread = readLiveTable(printed(expected, MEMBERS));
+    const unread = listed(expected, MEMBERS);
     expect(findDifferences(expected, undefined, unread)).toEqual([
       "chains or rules may have changed since they were loaded",
     ]);
   });
 
   it("detects a missing rule even if the listing matches the remembered frame", () => {
-    const live = readLiveTable(printed(expected, MEMBERS));
+    const live = listed(expected, MEMBERS);
     const short = { ...live, rules: live.rules.slice(1) };
     expect(findDifferences(expected, live.frame, short)).toEqual(["chains or rules differ"]);
   });

@@ -1,4 +1,5 @@
 import { create } from "@bufbuild/protobuf";
+import { formatTransaction } from "@ringwall/nftables";
 import { canonical } from "@ringwall/rendered";
 import { EnforcementMode, Protocol, WorkloadPolicySchema } from "@ringwall/wire";
 import fc from "fast-check";
@@ -31,7 +32,9 @@ function policy(rules: Rules, mode: EnforcementMode = ENFORCED) {
 function step(from: Rules, to: Rules, mode?: EnforcementMode) {
   const update = planIncrementalUpdate(policy(to, mode), {}, compileRuleset(policy(from), {}));
   if (update === undefined) return undefined;
-  const { transactions } = update;
+  const transactions = update.transactions.map((each) =>
+    formatTransaction(update.ruleset.name, each),
+  );
   return { ...update, ahead: transactions.slice(0, -1).join(""), script: transactions.at(-1) };
 }
 

@@ -1,5 +1,6 @@
 /** Chooses the names of the next ruleset's sets, so that the update to it is small and safe. */
 import {
+  type Command,
   countElements,
   fullScript,
   isCheaperToRefill,
@@ -7,7 +8,6 @@ import {
   planFullLoad,
   planUpdate,
   type TableUpdate,
-  toScript,
 } from "@ringwall/nftables";
 import type { Canonical } from "@ringwall/rendered";
 import type { WorkloadPolicy } from "@ringwall/wire";
@@ -46,8 +46,8 @@ export function planIncrementalUpdate(
   // Flows denied under the old rules say nothing about the new rules.
   const flush = [...Object.values(DENIED_SETS), ...Object.values(OUTBOUND_DENIED_SETS)]
     .filter((name) => [from, ruleset].every((each) => hasSet(each, name)))
-    .map((name) => `flush set ${TABLE} ${name}`);
-  const last = (update.transactions.at(-1) ?? "") + toScript(flush);
+    .map((name): Command => ({ kind: "set", verb: "flush", name }));
+  const last = [...(update.transactions.at(-1) ?? []), ...flush];
   return { ...update, transactions: [...update.transactions.slice(0, -1), last], ruleset };
 }
 

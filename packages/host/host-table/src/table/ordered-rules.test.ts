@@ -1,6 +1,6 @@
 import { create, type MessageInitShape } from "@bufbuild/protobuf";
 import { evaluateFlows } from "@ringwall/flow-recorder";
-import { parseAlwaysAccept, parseAlwaysSend } from "@ringwall/nftables";
+import { formatTransaction, parseAlwaysAccept, parseAlwaysSend } from "@ringwall/nftables";
 import { bodyDigest, canonical } from "@ringwall/rendered";
 import {
   EnforcementMode,
@@ -128,11 +128,14 @@ it("lets the agent reach NATS at a port that the host translates to another", ()
   );
 });
 
+const scriptsOf = (update) =>
+  (update?.transactions ?? []).map((each) => formatTransaction("inet ringwall", each));
+
 describe("an incremental update with deny rules", () => {
   const guardrail = (action: RuleAction, peers: string[]) =>
     rule("guard/any", [INBOUND, ADMIN, 0, action], "any", peers);
   const plan = (from: typeof FULL, to: typeof FULL) =>
-    planIncrementalUpdate(to, {}, compileRuleset(from, {}))?.transactions ?? [];
+    scriptsOf(planIncrementalUpdate(to, {}, compileRuleset(from, {})));
   const [a, b, c] = ["10.0.0.1/32", "10.0.0.2/32", "10.0.0.3/32"];
 
   it("adds to deny sets first, removes from them last, and changes the digest last", () => {
@@ -172,8 +175,7 @@ describe("a policy with a pass rule and no deny rule", () => {
 
   it("fills the new set of the pass rule before it switches to it", () => {
     const from = compileRuleset(passing("10.9.0.0/24"), {});
-    const [first, second] =
-      planIncrementalUpdate(passing("10.9.0.0/16"), {}, from)?.transactions ?? [];
+    const [first, second] = scriptsOf(planIncrementalUpdate(passing("10.9.0.0/16"), {}, from));
     expect(first).toMatch(/^table inet ringwall \{\n {2}set r3_nets4 .*\n\}\s*$/);
     expect(second).toContain("@r3_nets4 counter return");
   });

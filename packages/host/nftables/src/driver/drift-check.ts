@@ -1,5 +1,4 @@
 import type { Semaphore } from "@ringwall/basics";
-import type { Revision } from "../netlink/events.ts";
 import { decodeTable, type RawTable } from "../netlink/raw-table.ts";
 import { comparedSets, findStructureDifferences } from "../table/compare.ts";
 import { forEachYielding } from "../table/for-each-yielding.ts";
@@ -7,6 +6,7 @@ import type { LiveTable } from "../table/live-table.ts";
 import { setNames, type Table } from "../table/table.ts";
 import type { ListingSchedule } from "./listing-schedule.ts";
 import type { NftLister } from "./nftables-lister.ts";
+import type { Revision } from "./nftables-monitor.ts";
 import type { ReferenceListing } from "./reference-listing.ts";
 
 /** The number of sets that are read again in one step, while updates wait. */
@@ -33,15 +33,13 @@ export interface DriftFindings {
 }
 
 export interface DriftCheckDeps {
-  readonly lister: Pick<NftLister, "usesNetlink" | "dumpStructure" | "dumpSets" | "listFull">;
+  readonly lister: Pick<NftLister, "dumpStructure" | "dumpSets">;
   readonly schedule: ListingSchedule;
   /** Each load holds this mutex. */
   readonly mutex: Semaphore;
   /** Undefined if the kernel's state is not known. The next load then replaces the table. */
   loaded(): LoadedTable | undefined;
   revision(): Promise<Revision | undefined>;
-  /** Compares a whole listing with the loaded table. */
-  differences(live: LiveTable | undefined): Promise<readonly string[]>;
 }
 
 const NOTHING_FOUND: DriftFindings = { differences: [] };
@@ -83,7 +81,6 @@ export class DriftCheck {
 
   async #compare(): Promise<DriftFindings> {
     const { lister } = this.#deps;
-    if (!(await lister.usesNetlink())) return this.#compareInOneStep();
     const structure = await this.#readUndisturbed({
       versionOf: (loaded) => loaded.structure,
       read: (earlier?: RawTable) => lister.dumpStructure(earlier),
@@ -101,16 +98,6 @@ export class DriftCheck {
     const members = await lister.dumpSets(raw, setNames(table));
     const suspects = await this.#findSuspects(table, members);
     return { differences: [...differences, ...(await this.#confirm(raw, suspects))], members };
-  }
-
-  /** nft starts its listing again after each transaction, so updates have to wait for all of it. */
-  #compareInOneStep(): Promise<DriftFindings> {
-    const { lister, mutex, loaded, differences } = this.#deps;
-    return mutex.run(async () => {
-      if (loaded() === undefined) return NOTHING_FOUND;
-      const live = await lister.listFull();
-      return { differences: await differences(live), members: live?.members };
-    });
   }
 
   /**

@@ -1,4 +1,4 @@
-import type { Revision } from "../netlink/events.ts";
+import type { Revision } from "./nftables-monitor.ts";
 
 /** An unchanged table is still listed after this many checks, in case the kernel omits an event. */
 const MAX_SKIPS_UNCHANGED = 120;

@@ -1,138 +1,84 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { AgentError } from "@ringwall/basics";
+import { type Netns, ReusedSocket } from "@ringwall/netlink";
 import type { RawTable } from "../netlink/raw-table.ts";
-import { withDumps } from "../netlink/requests.ts";
+import { dumpsOn } from "../netlink/requests.ts";
 import { TableDump } from "../netlink/table-dump.ts";
 import { matchesModel, type RulesetListing } from "../table/compare.ts";
-import { type LiveTable, readLiveTable, terseListCommand } from "../table/live-table.ts";
+import type { LiveTable } from "../table/live-table.ts";
 import type { Table } from "../table/table.ts";
-import { NftSession } from "./nftables-session.ts";
-import { detectHostError, runNft } from "./run-nft.ts";
 
 /**
- * Lists one of the agent's tables over netlink, or with nft on a host where the relay cannot run.
- * `listTerse` and `listFull` return undefined if the table does not exist, and
- * reject with `backend-unavailable` on any other failure.
+ * Lists one of the agent's tables. A method that returns a table returns undefined if it does not exist.
+ * Any other failure rejects with `backend-unavailable`.
  */
 export class NftLister {
-  readonly #nft: readonly string[];
   readonly #table: string;
-  readonly #session: NftSession;
-  /** The first listing decides this, because structures from the two sources cannot be compared. */
-  #source: "netlink" | "nft" | undefined;
+  readonly #socket: ReusedSocket;
 
-  constructor(nft: readonly string[], table: string, keepsProcess: boolean) {
-    this.#nft = nft;
+  constructor(netns: Netns, table: string) {
     this.#table = table;
-    // The directory is unused: a list session is given no script files.
-    const directory = keepsProcess ? "/" : undefined;
-    this.#session = new NftSession({ command: nft, directory, purpose: "list" });
+    this.#socket = new ReusedSocket("netfilter", netns);
   }
 
   /** Lists the table without set elements. */
-  async listTerse(): Promise<LiveTable | undefined> {
-    const dumped = await this.#dump((table) => table.readTable("terse"));
-    return dumped ? dumped.result : this.#list(`-t ${terseListCommand(this.#table)}`);
+  listTerse(): Promise<LiveTable | undefined> {
+    return this.#dump((table) => table.readTable("terse"));
   }
 
   /** Lists the table with set elements. */
-  async listFull(): Promise<LiveTable | undefined> {
-    const dumped = await this.#dump((table) => table.readTable("full"));
-    return dumped ? dumped.result : this.#list(`list table ${this.#table}`);
-  }
-
-  /** False if nft lists the table. The two `dump…` methods then reject. */
-  async usesNetlink(): Promise<boolean> {
-    if (this.#source === undefined) await this.#dump(() => Promise.resolve());
-    return this.#source === "netlink";
+  listFull(): Promise<LiveTable | undefined> {
+    return this.#dump((table) => table.readTable("full"));
   }
 
   /** Dumps the table without set elements. See `TableDump.readRaw`. */
   dumpStructure(earlier?: RawTable): Promise<RawTable | undefined> {
-    return this.#mustDump((table) => table.readRaw("terse", earlier));
+    return this.#dump((table) => table.readRaw("terse", earlier));
   }
 
   /** Lists the elements of some sets of a dumped table. */
   dumpSets(raw: RawTable, names: readonly string[]): Promise<LiveTable["members"]> {
-    return this.#mustDump((table) => table.readSets(raw, names));
+    return this.#dump((table) => table.readSets(raw, names));
   }
 
-  /** Lists the elements of all sets. Undefined if the table does not exist. */
-  async listSets(): Promise<Pick<LiveTable, "members"> | undefined> {
-    const dumped = await this.#dump((table) => table.readTable("sets"));
-    return dumped ? dumped.result : this.listFull();
+  /** Lists the elements of all sets. */
+  listSets(): Promise<Pick<LiveTable, "members"> | undefined> {
+    return this.#dump((table) => table.readTable("sets"));
   }
 
-  /** True if each of these sets is empty or missing. Always false on a host without the relay. */
-  async areKnownEmpty(sets: readonly string[]): Promise<boolean> {
-    return (await this.#dump((table) => table.areEmpty(sets)))?.result === true;
+  /** True if each of these sets is empty or missing. */
+  areKnownEmpty(sets: readonly string[]): Promise<boolean> {
+    return this.#dump((table) => table.areEmpty(sets));
   }
 
   /** Lists the elements of one set. Empty if the set does not exist. */
-  async listElements(set: string): Promise<readonly unknown[]> {
-    const dumped = await this.#dump((table) => table.readSet(set));
-    if (dumped) return dumped.result;
-    return (await this.#list(`list set ${this.#table} ${set}`))?.members.get(set) ?? [];
+  listElements(set: string): Promise<readonly unknown[]> {
+    return this.#dump((table) => table.readSet(set));
   }
 
-  /**
-   * Lists the structure of a ruleset that was just loaded. Returns undefined if the live table does
-   * not match it. Calls must not overlap.
-   */
+  /** Lists the structure of a ruleset that was just loaded. Undefined if the live table does not match it. */
   async listStructure(ruleset: Table): Promise<RulesetListing | undefined> {
     // Yield first, so that the listing does not delay the caller waiting for the load.
     await nextTurn();
-    try {
-      const json =
-        this.#source === "nft"
-          ? await this.#session.list(terseListCommand(this.#table))
-          : undefined;
-      const live = json === undefined ? await this.listTerse() : readLiveTable(json);
-      const asLoaded =
-        live !== undefined && live.body === ruleset.body && matchesModel(ruleset, live);
-      return asLoaded ? { ruleset, frame: live.frame } : undefined;
-    } catch {
-      // Without a reference listing, the next drift check reloads the table and reports any error.
-      return undefined;
-    }
+    // Without a reference listing, the next drift check reloads the table and reports any error.
+    const live = await this.listTerse().catch(() => undefined);
+    const asLoaded =
+      live !== undefined && live.body === ruleset.body && matchesModel(ruleset, live);
+    return asLoaded ? { ruleset, frame: live.frame } : undefined;
   }
 
-  /** Stops the long-lived nft process. */
+  /** Closes the socket now. It also closes by itself when it is idle. */
   close(): void {
-    this.#session.close();
+    this.#socket.release();
   }
 
-  async #mustDump<Result>(read: (table: TableDump) => Promise<Result>): Promise<Result> {
-    const dumped = await this.#dump(read);
-    if (dumped === undefined) throw listingError("perl did not start");
-    return dumped.result;
-  }
-
-  /** Returns undefined if nft has to list the table. */
-  async #dump<Result>(
-    read: (table: TableDump) => Promise<Result>,
-  ): Promise<{ readonly result: Result } | undefined> {
-    if (this.#source === "nft") return undefined;
+  async #dump<Result>(read: (table: TableDump) => Promise<Result>): Promise<Result> {
     try {
-      const dumped = await withDumps(this.#nft, (dump) => read(new TableDump(dump, this.#table)));
-      if (dumped === undefined && this.#source === "netlink") throw new Error("perl did not start");
-      this.#source = dumped === undefined ? "nft" : "netlink";
-      return dumped;
-    } catch (thrown) {
-      const { message } = AgentError.from(thrown, "backend-unavailable");
-      const fault = detectHostError(this.#nft, message);
-      throw fault?.isPermissionDenied ? fault : listingError(message);
+      return await this.#socket.use((socket) => read(new TableDump(dumpsOn(socket), this.#table)));
+    } catch (cause) {
+      const { message, isPermissionDenied } = AgentError.from(cause, "backend-unavailable");
+      const text = `the table can't be listed: ${message}`;
+      throw new AgentError("backend-unavailable", text, { cause, isPermissionDenied });
     }
   }
-
-  async #list(command: string): Promise<LiveTable | undefined> {
-    const { ok, output, errorText } = await runNft(this.#nft, ["-j", "-n", ...command.split(" ")]);
-    if (ok) return readLiveTable(output);
-    if (/No such file or directory/.test(errorText)) return undefined;
-    throw listingError(errorText);
-  }
-}
-
-function listingError(reason: string): AgentError {
-  return new AgentError("backend-unavailable", `the table can't be listed: ${reason}`);
 }

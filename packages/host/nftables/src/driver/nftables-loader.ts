@@ -1,6 +1,10 @@
+import { setTimeout as sleep } from "node:timers/promises";
 import { Semaphore } from "@ringwall/basics";
-import { encodeBatch } from "../netlink/batch.ts";
-import { commitBatch, waitForPackets } from "../netlink/requests.ts";
+import { netnsOf, ReusedSocket } from "@ringwall/netlink";
+import type { KernelSupport } from "../kernel/kernel-support.ts";
+import { type Batch, commitBatch, encodeBatch, waitForPackets } from "../netlink/batch.ts";
+import { parseTableId, type TableId } from "../netlink/messages.ts";
+import { formatTransaction, type Transaction } from "../table/commands.ts";
 import type { Table } from "../table/table.ts";
 import { type NftResponse, NftSession } from "./nftables-session.ts";
 import { runNft, TIMEOUT_MS } from "./run-nft.ts";
@@ -18,11 +22,14 @@ const BATCH_SPACING_MS = 2;
 /** No packet is taken to stay in the rules for longer, even on a virtual CPU that is paused. */
 const LONGEST_PACKET_MS = 250;
 
-/** The circumstances of a script. */
-export interface ScriptContext {
-  /** See `NftSession.run`. */
-  readonly ending?: string | undefined;
-  /** The table before the update that the script is part of. */
+/** The kernel's answers to a command that does not fit the table. Any other is a failure of the host. */
+const REFUSALS = ["ENOENT", "EEXIST", "EBUSY", "EINVAL", "ENFILE", "EOPNOTSUPP"];
+
+/** The circumstances of a transaction. */
+export interface TransactionContext {
+  /** Commands that end the transaction, and that no file keeps. */
+  readonly signature?: Transaction | undefined;
+  /** The table before the update that the transaction is part of. */
   readonly from?: Table | undefined;
   /** The table after that update. */
   readonly to?: Table | undefined;
@@ -31,7 +38,7 @@ export interface ScriptContext {
 }
 
 /**
- * Runs the transactions on one table: over netlink if `encodeBatch` can translate them, and
+ * Runs the transactions on one table: over netlink if they need no compiling, and
  * otherwise with nft. They run one at a time, because a drift check's barrier can come at any moment.
  *
  * Before nft changes an element, it reads the interval sets of all tables, and starts again after
@@ -43,25 +50,38 @@ export interface ScriptContext {
 export class NftLoader {
   readonly #nft: readonly string[];
   readonly #table: string;
+  readonly #id: TableId;
+  readonly #kernel: KernelSupport;
   readonly #session: NftSession;
+  readonly #socket: ReusedSocket;
   readonly #mutex = new Semaphore(1);
   #hasStalled = false;
-  #hasRelay = true;
-  #lastEndedMs = 0;
+  #lastEndedMs = Number.NEGATIVE_INFINITY;
 
-  constructor(nft: readonly string[], table: string, directory: string | undefined) {
+  constructor(
+    nft: readonly string[],
+    table: string,
+    directory: string | undefined,
+    kernel: KernelSupport,
+  ) {
     this.#nft = nft;
     this.#table = table;
+    this.#id = parseTableId(table);
+    this.#kernel = kernel;
     this.#session = new NftSession({ command: nft, directory, purpose: "load" });
+    this.#socket = new ReusedSocket("netfilter", netnsOf(nft));
   }
 
-  /** Runs a script as one transaction. Rejects like `NftSession.run`. */
-  run(script: string, context: ScriptContext = {}): Promise<NftResponse> {
+  /** Rejects with `backend-unavailable` if the host fails. The transaction may then have taken effect. */
+  run(transaction: Transaction, context: TransactionContext = {}): Promise<NftResponse> {
     return this.#mutex.run(async () => {
       try {
-        if (context.waitsForPackets) await this.#waitForPackets();
-        if (await this.#tryNetlink(script, context)) return { ok: true, errorText: "" };
-        return await this.#runNft(script, context);
+        if (context.waitsForPackets && performance.now() - this.#lastEndedMs <= LONGEST_PACKET_MS)
+          await this.#socket.use((socket) => waitForPackets(socket, this.#id));
+        const batch = encodeBatch(this.#id, [...transaction, ...(context.signature ?? [])]);
+        if (batch !== undefined) return await this.#commit(batch);
+        const script = formatTransaction(this.#table, transaction);
+        return await this.#kernel.run(script, (adapted) => this.#runNft(adapted, context));
       } finally {
         this.#lastEndedMs = performance.now();
       }
@@ -70,37 +90,27 @@ export class NftLoader {
 
   close(): void {
     this.#session.close();
+    this.#socket.release();
   }
 
-  /** Without a relay, `nft --check` does the same: it sends a batch that the kernel aborts. */
-  async #waitForPackets(): Promise<void> {
-    if (performance.now() - this.#lastEndedMs > LONGEST_PACKET_MS) return;
-    try {
-      this.#hasRelay &&= await waitForPackets(this.#nft, this.#table);
-      if (this.#hasRelay) return;
-    } catch {
-      // The relay has ended or does not answer.
-    }
-    await runNft(this.#nft, ["--check", "-f", "-"], `add table ${this.#table}\n`);
+  async #commit(batch: Batch): Promise<NftResponse> {
+    const untilSpacedMs = (): number => this.#lastEndedMs + BATCH_SPACING_MS - performance.now();
+    while (untilSpacedMs() > 0) await sleep(Math.ceil(untilSpacedMs()));
+    const refusal = await this.#socket.use((socket) => commitBatch(socket, batch));
+    if (refusal === undefined) return { ok: true, errorText: "" };
+    const { error, command } = refusal;
+    if (command === undefined || !REFUSALS.includes(error.errno)) throw error;
+    return {
+      ok: false,
+      errorText: `${error.message}\n${formatTransaction(this.#table, [command])}`,
+    };
   }
 
-  /**
-   * Returns false if nft has to run the script, which includes every failure: nft explains errors.
-   * If a relay died after its commit, the second run changes nothing or is refused.
-   */
-  async #tryNetlink(script: string, { ending = "", to }: ScriptContext): Promise<boolean> {
-    if (!this.#hasRelay) return false;
-    const batch = encodeBatch(script + ending, this.#table, to?.addressSets ?? []);
-    if (batch === undefined) return false;
-    try {
-      this.#hasRelay = await commitBatch(this.#nft, batch, this.#lastEndedMs + BATCH_SPACING_MS);
-      return this.#hasRelay;
-    } catch {
-      return false;
-    }
-  }
-
-  async #runNft(text: string, { ending = "", from, to }: ScriptContext): Promise<NftResponse> {
+  async #runNft(
+    text: string,
+    { signature = [], from, to }: TransactionContext,
+  ): Promise<NftResponse> {
+    const ending = formatTransaction(this.#table, signature);
     const script = await adaptVerdictMaps(this.#nft, text);
     if (!ELEMENT_COMMAND.test(script)) return this.#session.run(script, ending);
     if (this.#hasStalled) return this.#runTerse(script + ending, findKeptChain(from, to));

@@ -1,94 +1,69 @@
-import { type ChildProcess, spawn } from "node:child_process";
-import { constants } from "node:os";
-import { createInterface } from "node:readline";
 import { Backoff } from "@ringwall/basics";
-import { type EventRelay, followEvents, type Revision } from "../netlink/events.ts";
+import { EventSocket, type Netns } from "@ringwall/netlink";
+import { decodeEvent, EVENT_GROUP, type TableEvent } from "../netlink/events.ts";
+import { parseTableId } from "../netlink/messages.ts";
+import type { Transaction } from "../table/commands.ts";
 import { ExternalChangeTracker } from "./external-change-tracker.ts";
-import { type NftResponse, setReferenced } from "./nftables-session.ts";
+import type { NftResponse } from "./nftables-session.ts";
 import { Signatures } from "./signatures.ts";
 
 export interface NftMonitorOptions {
-  /** Command that runs nft. */
-  readonly command: readonly string[];
+  readonly netns: Netns;
   /** The table to watch. */
   readonly table: string;
   /** Runs a transaction as the agent. */
-  readonly load: (script: string) => Promise<NftResponse>;
+  readonly load: (transaction: Transaction) => Promise<NftResponse>;
   /** Called when another process changed the agent's table, or when events were lost. */
   readonly changed: () => void;
 }
 
-const RESTART_MIN_MS = 50;
-const RESTART_MAX_MS = 60_000;
-/** A monitor that has run for this long did not fail to start, so it is restarted at once. */
-const HEALTHY_RUN_MS = 1_000;
-/** `nft monitor` does not say when it listens, so it is given this long. */
-const NFT_STARTUP_MS = 500;
-/** A relay is replaced after it has left this many requests in a row unanswered. */
-const MAX_UNANSWERED = 2;
+/** A position in a table's history. Counts are comparable only if they have the same listener. */
+export interface Revision {
+  /** Changes whenever events may have been missed. */
+  readonly listener: symbol;
+  /** The number of transactions on the table, by any process, that the listener has seen. */
+  readonly transactions: number;
+}
+
+const RETRY_MIN_MS = 50;
+const RETRY_MAX_MS = 60_000;
 /** Changes within this interval are coalesced into one notification. */
 const NOTIFY_DELAY_MS = 100;
 
-/** What the monitor's lines have shown so far for the current transaction. */
-type TransactionState = "other tables" | "the table" | "a signature";
-
 /**
- * Follows netlink events, or `nft monitor` on a host where the relay cannot run.
- * Reports transactions that other processes make on the agent's table.
- *
- * A monitor that exits or stops answering is restarted at once, and one that fails to start with
- * exponential backoff of up to 1 min. When it listens again it reports a change, because it may have
- * missed one.
+ * Reports the transactions that other processes make on the agent's table. Lost events count as one, and
+ * so does the time in which the socket could not be opened.
  */
 export class NftMonitor {
   readonly #options: NftMonitorOptions;
-  #child: ChildProcess | undefined;
-  /** The last relay that has opened its socket. */
-  #relay: EventRelay | undefined;
-  #timer: NodeJS.Timeout | undefined;
+  readonly #backoff = new Backoff(RETRY_MIN_MS, RETRY_MAX_MS);
+  readonly #signatures = new Signatures();
+  #socket: EventSocket | undefined;
+  #revision: Revision = { listener: Symbol(), transactions: 0 };
+  /** What the events of the current transaction have shown so far. */
+  #transaction: "other tables" | "the table" | "a signature" = "other tables";
+  #retryTimer: NodeJS.Timeout | undefined;
   #notifyTimer: NodeJS.Timeout | undefined;
-  readonly #backoff = new Backoff(RESTART_MIN_MS, RESTART_MAX_MS);
-  readonly #signatures: Signatures;
-  /** Matches a line about the table, but not about a table whose name merely starts the same. */
-  readonly #ownTable: RegExp;
-  #paused = false;
-  #hasRelay = true;
-  /** True from the end of a monitor until another one listens. */
-  #mayHaveMissed = false;
-  #unanswered = 0;
   #tracker: ExternalChangeTracker | undefined;
 
   constructor(options: NftMonitorOptions) {
-    const { table } = options;
     this.#options = options;
-    this.#signatures = new Signatures(table);
-    this.#ownTable = new RegExp(` ${table}(?: |$)`);
-    this.#start();
+    this.resume();
   }
 
-  /**
-   * The latest period without external changes. A period starts when the monitor reports one of the
-   * agent's own transactions, because only that proves it is listening.
-   */
+  /** The latest period without external changes. A period starts at one of the agent's own transactions. */
   get tracker(): ExternalChangeTracker | undefined {
     return this.#tracker;
   }
 
-  /** See `EventRelay.revision`. Undefined while no relay is listening. */
+  /** Counts every transaction that has returned. Undefined while the monitor is not listening. */
   async revision(): Promise<Revision | undefined> {
-    const relay = this.#relay;
-    if (relay === undefined || relay.child !== this.#child) return undefined;
-    const revision = await relay.revision();
-    this.#unanswered = revision === undefined ? this.#unanswered + 1 : 0;
-    if (this.#unanswered >= MAX_UNANSWERED) relay.child.kill("SIGKILL");
-    return revision;
+    return (await this.#socket?.catchUp()) ? this.#revision : undefined;
   }
 
-  /**
-   * Returns the script to append to the agent's next transaction, to mark it as the agent's own.
-   */
-  sign(): string {
-    return this.#signatures.next().script;
+  /** Returns the commands to append to the agent's next transaction, to mark it as the agent's own. */
+  sign(): Transaction {
+    return this.#signatures.next();
   }
 
   /** Stops the monitor and cancels any pending notification. */
@@ -102,96 +77,62 @@ export class NftMonitor {
    * set element, which makes large loads several times slower.
    */
   pause(): void {
-    this.#paused = true;
-    this.#tracker?.end();
-    clearTimeout(this.#timer);
-    this.#timer = undefined;
-    this.#child?.kill("SIGKILL");
-    this.#child = undefined;
+    clearTimeout(this.#retryTimer);
+    void this.#socket?.close();
+    this.#socket = undefined;
+    this.#startOver();
   }
 
-  /** Restarts the monitor after `pause`. */
   resume(): void {
-    if (!this.#paused) return;
-    this.#paused = false;
-    this.#start();
-  }
-
-  #start(): void {
-    const { command, table } = this.#options;
-    let transaction: TransactionState = "other tables";
-    const receive = (line: string) => {
-      // Late output from a previous monitor process may end a `ExternalChangeTracker`, but must not start one.
-      transaction = this.#handleLine(line, transaction, child === this.#child);
-    };
-    const relay = this.#hasRelay ? followEvents(command, table, receive) : undefined;
-    const child: ChildProcess = relay?.child ?? followNft(command, receive);
-    const startedMs = performance.now();
-    this.#child = child;
-    this.#unanswered = 0;
-    if (relay === undefined && this.#mayHaveMissed)
-      setTimeout(() => this.#onListening(child), NFT_STARTUP_MS).unref();
-    relay?.isSupported.then(
-      (isSupported) => {
-        this.#hasRelay = isSupported;
-        if (!isSupported || child !== this.#child) return;
-        this.#relay = relay;
-        this.#onListening(child);
-      },
-      // The restart tries again.
-      () => undefined,
-    );
-    child.once("error", () => this.#restart(child));
-    child.once("exit", (code) => {
-      // The socket overflowed, so events were lost.
-      if (code === constants.errno.ENOBUFS && child === this.#child) this.#notify();
-      if (performance.now() - startedMs >= HEALTHY_RUN_MS) this.#backoff.reset();
-      this.#restart(child);
-    });
-    setReferenced(child, false);
-  }
-
-  #onListening(child: ChildProcess): void {
-    if (!this.#mayHaveMissed || child !== this.#child) return;
-    this.#mayHaveMissed = false;
-    this.#notify();
-  }
-
-  #restart(ended: ChildProcess): void {
-    if (this.#paused || this.#child !== ended || this.#timer !== undefined) return;
-    this.#child = undefined;
-    this.#mayHaveMissed = true;
-    this.#tracker?.end();
-    this.#timer = setTimeout(() => {
-      this.#timer = undefined;
-      this.#start();
-    }, this.#backoff.nextMs());
-    this.#timer.unref();
-  }
-
-  #handleLine(line: string, transaction: TransactionState, isListening: boolean): TransactionState {
-    if (line.startsWith("# new generation")) {
+    const table = parseTableId(this.#options.table);
+    try {
+      this.#socket ??= new EventSocket({
+        protocol: "netfilter",
+        netns: this.#options.netns,
+        groups: [EVENT_GROUP],
+        receive: (message) => this.#receive(decodeEvent(message, table)),
+        lost: () => {
+          this.#startOver();
+          this.#notify();
+        },
+      });
       this.#backoff.reset();
-      if (transaction === "the table") {
-        this.#notify();
-      } else if (
-        transaction === "a signature" &&
-        isListening &&
-        this.#tracker?.isUnchanged !== true
-      ) {
-        this.#tracker = new ExternalChangeTracker(this.#options.load, this.#signatures);
-      }
-      return "other tables";
+    } catch {
+      // Meanwhile each drift check lists the table, and reports an error that lasts.
+      this.#retryTimer = setTimeout(() => {
+        this.resume();
+        if (this.#socket !== undefined) this.#notify();
+      }, this.#backoff.nextMs()).unref();
     }
-    if (line.startsWith("# ERROR")) {
-      this.#notify();
-      return "other tables";
+  }
+
+  #startOver(): void {
+    this.#tracker?.end();
+    this.#revision = { listener: Symbol(), transactions: 0 };
+    this.#transaction = "other tables";
+  }
+
+  #receive(event: TableEvent | undefined): void {
+    if (event === undefined) return;
+    if (event.kind === "committed") {
+      if (this.#transaction === "the table") this.#notify();
+      else if (this.#transaction === "a signature" && this.#tracker?.isUnchanged !== true)
+        this.#tracker = new ExternalChangeTracker(() => this.#catchUp());
+      this.#transaction = "other tables";
+      return;
     }
-    if (transaction === "a signature" || !this.#ownTable.test(line)) return transaction;
-    const signature = this.#signatures.read(line);
-    if (signature === undefined) return "the table";
-    this.#tracker?.observeSignature(signature);
-    return "a signature";
+    if (this.#transaction === "other tables") {
+      this.#revision = { ...this.#revision, transactions: this.#revision.transactions + 1 };
+      this.#transaction = "the table";
+    }
+    if (event.kind === "chain added" && this.#signatures.isOwn(event.name))
+      this.#transaction = "a signature";
+  }
+
+  /** A listing can show a transaction before its events are sent. An empty one waits for that. */
+  async #catchUp(): Promise<boolean> {
+    const answer = await this.#options.load(this.sign()).catch(() => undefined);
+    return answer?.ok === true && (await this.revision()) !== undefined;
   }
 
   #notify(): void {
@@ -201,14 +142,4 @@ export class NftMonitor {
       this.#options.changed();
     }, NOTIFY_DELAY_MS);
   }
-}
-
-function followNft(command: readonly string[], receive: (line: string) => void): ChildProcess {
-  const [binary = "nft", ...rest] = command;
-  const child = spawn(binary, [...rest, "monitor"], {
-    stdio: ["ignore", "pipe", "ignore"],
-    detached: true,
-  });
-  createInterface({ input: child.stdout }).on("line", receive);
-  return child;
 }

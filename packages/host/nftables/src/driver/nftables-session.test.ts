@@ -12,13 +12,8 @@ case "$*" in
       case "$line" in
         end_of_answer*) printf 'Error: syntax error\\n%s\\n           ^^^^\\n' "$line" >&2 ;;
         include*) cat load.nft > "$(dirname "$0")/included" ;;
-        "list pid") printf 'nft> %s\\n{"pid": %s}\\n' "$line" $$ ;;
-        "list one ; list two") printf '{"of": 1}\\n{"of": 2}\\n' ;;
-        "list one ; list half") printf '{"of": 1}\\n{"of": ' ;;
-        "list half") printf '{"pid": ' ;;
-        "list large") printf '{"large": "%0600000d"}\n' 0 ;;
-        "list end") exit 1 ;;
-        "list home") test -d "$HOME" && echo '{"home": true}' || echo '{"home": false}' ;;
+        "note pid"*) echo $$ > "$(dirname "$0")/pid" ;;
+        "note home"*) echo "$HOME" > "$(dirname "$0")/home" ;;
         add*) echo "$line" >> "$(dirname "$0")/typed" ;;
       esac
     done ;;
@@ -41,9 +36,9 @@ afterEach(async () => {
   await rm(directory, { recursive: true });
 });
 
-function open(state: string, purpose: "load" | "list" = "load"): NftSession {
+function open(state: string): NftSession {
   const command = [join(directory, "nft")];
-  return new NftSession({ command, directory: join(directory, state), purpose });
+  return new NftSession({ command, directory: join(directory, state), purpose: "load" });
 }
 
 describe("NftSession", () => {
@@ -57,8 +52,9 @@ describe("NftSession", () => {
   });
 
   it("runs nft without a home directory, so that no history file grows", async () => {
-    session = open("state", "list");
-    expect(await session.list("list home")).toBe('{"home": false}\n');
+    session = open("state");
+    await session.run("note home\n");
+    expect(await readFile(join(directory, "home"), "utf8")).toBe("/dev/null\n");
   });
 
   it("passes a long script as a file in the state directory", async () => {
@@ -74,38 +70,15 @@ describe("NftSession", () => {
     expect(await readFile(join(directory, "piped"), "utf8")).toBe(LONG);
   });
 
-  it.each(["half", "end"])(
-    "reuses one process for listings until a listing fails: %s",
-    async (fault) => {
-      session = open("state", "list");
-      const first = await session.list("list pid");
-      expect(first).toMatch(/^\{"pid": \d+\}\n$/);
-      expect(await session.list("list pid")).toBe(first);
-      expect(await session.list(`list ${fault}`)).toBeUndefined();
-      const next = await session.list("list pid");
-      expect(next).toMatch(/^\{"pid": \d+\}\n$/);
-      expect(next).not.toBe(first);
-    },
-  );
-
-  it.each([
-    ["script", () => session.run(LONG.repeat(100))],
-    ["listing", () => session.list("list large")],
-  ])("starts another process after a large %s, to free its memory", async (_, runLarge) => {
+  it("starts another process after a large script, to free its memory", async () => {
     session = open("state");
-    const first = await session.list("list pid");
+    const pid = () =>
+      session.run("note pid\n").then(() => readFile(join(directory, "pid"), "utf8"));
+    const first = await pid();
     await session.run(LONG);
-    expect(await session.list("list pid")).toBe(first);
-    await runLarge();
-    const next = await session.list("list pid");
-    expect(next).toMatch(/pid/);
-    expect(next).not.toBe(first);
-  });
-
-  it("returns only the listing of the last command on a line", async () => {
-    session = open("state", "list");
-    expect(await session.list("list one ; list two")).toBe('{"of": 2}\n');
-    expect(await session.list("list one ; list half")).toBeUndefined();
+    expect(await pid()).toBe(first);
+    await session.run(LONG.repeat(100));
+    expect(await pid()).not.toBe(first);
   });
 
   it("pipes the script to nft if the state directory cannot be created", async () => {

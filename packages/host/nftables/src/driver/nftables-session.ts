@@ -1,7 +1,6 @@
 import { type ChildProcess, type ChildProcessWithoutNullStreams, spawn } from "node:child_process";
 import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { setImmediate as nextTurn } from "node:timers/promises";
 import { AgentError, messageOf } from "@ringwall/basics";
 import { detectHostError, runNft, TIMEOUT_MS } from "./run-nft.ts";
 
@@ -20,8 +19,8 @@ export interface NftSessionOptions {
   readonly purpose: keyof typeof FLAGS;
 }
 
-/** nft flags by purpose: load scripts, only check them, or list as JSON without set elements. */
-const FLAGS = { load: [], check: ["-c"], list: ["-j", "-t", "-n"] } as const;
+/** nft flags by purpose: load scripts, or only check them. */
+const FLAGS = { load: [], check: ["-c"] } as const;
 
 /**
  * A sentinel that is not a valid command. nft's syntax error for it marks the end of a response,
@@ -32,11 +31,10 @@ const START_TIMEOUT_MS = 10_000;
 /** The nft process is restarted after this many responses, to bound its resource use. */
 const MAX_RESPONSES = 2000;
 /**
- * It is also restarted after a script or a listing of more characters than these, because an idle
+ * It is also restarted after a script of more characters than this, because an idle
  * nft keeps the memory of its largest command: up to 200 times the size of a script.
  */
 const LARGE_SCRIPT = 64 * 1024;
-const LARGE_LISTING = 512 * 1024;
 const STDERR_LIMIT = 64 * 1024;
 /** Number of trailing characters of a response that are searched for the sentinel. */
 const TAIL = 4096;
@@ -91,30 +89,6 @@ export class NftSession {
     const answer = await tell(`include "./${this.#file}"\n`);
     if (script.length > LARGE_SCRIPT) this.close();
     return answer;
-  }
-
-  /**
-   * Returns the JSON printed by the last command in `line`, or undefined if this session can't
-   * provide it. Rejects if nft is missing.
-   */
-  async list(line: string): Promise<string | undefined> {
-    if (this.#state.kind === "idle") await this.#start();
-    const state = this.#state;
-    if (state.kind !== "running") return undefined;
-    const parts: Buffer[] = [];
-    const collect = (part: Buffer) => parts.push(part);
-    state.child.stdout.on("data", collect);
-    const answer = await this.#send(state, line).catch(() => undefined);
-    // The JSON was written before the sentinel, but to stdout instead of stderr. Let it arrive.
-    await nextTurn();
-    state.child.stdout.off("data", collect);
-    const printed = Buffer.concat(parts).toString("utf8");
-    const json = printed.match(/\{.*\n/g)?.[line.split(";").length - 1];
-    if (printed.length > LARGE_LISTING) this.close();
-    if (answer?.ok === true && json !== undefined) return json;
-    // Close the process, or its late output would be mistaken for the next listing.
-    this.close();
-    return undefined;
   }
 
   async #send(

@@ -1,8 +1,10 @@
 import { release } from "node:os";
 import { AgentError, Semaphore } from "@ringwall/basics";
+import { netnsOf } from "@ringwall/netlink";
 import { KernelSupport } from "../kernel/kernel-support.ts";
 import { watchNetwork } from "../network/network-monitor.ts";
 import { planFullLoad, type TableUpdate } from "../planner/plan-update.ts";
+import { scriptCommands, type Transaction } from "../table/commands.ts";
 import { findDifferences, findStructureDifferences, matchesModel } from "../table/compare.ts";
 import type { LiveTable } from "../table/live-table.ts";
 import { checkScript, removeScript } from "../table/script.ts";
@@ -10,7 +12,7 @@ import type { Table } from "../table/table.ts";
 import { DriftCheck, type DriftFindings, type LoadedTable } from "./drift-check.ts";
 import { ListingSchedule } from "./listing-schedule.ts";
 import { NftLister } from "./nftables-lister.ts";
-import { NftLoader, type ScriptContext } from "./nftables-loader.ts";
+import { NftLoader, type TransactionContext } from "./nftables-loader.ts";
 import { NftMonitor } from "./nftables-monitor.ts";
 import { type NftResponse, NftSession } from "./nftables-session.ts";
 import { ReferenceListing } from "./reference-listing.ts";
@@ -20,7 +22,7 @@ import { adaptVerdictMaps } from "./verdict-maps.ts";
 export interface TableDriverOptions {
   /** Family and name. */
   readonly table: string;
-  /** Command that runs nft; default `["nft"]`. */
+  /** Command that runs nft; default `["nft"]`. Sockets are opened in its network namespace. */
   readonly nft?: readonly string[] | undefined;
   /** A directory of this driver's own, for scripts. With one, nft keeps running between calls. */
   readonly directory?: string;
@@ -103,15 +105,14 @@ export class TableDriver<Model extends Table = Table> {
     this.#nft = command;
     this.kernel = new KernelSupport(command);
     this.#checker = new NftSession({ command, directory, purpose: "check" });
-    this.#loader = new NftLoader(command, table, directory);
-    this.lister = new NftLister(command, table, directory !== undefined);
+    this.#loader = new NftLoader(command, table, directory, this.kernel);
+    this.lister = new NftLister(netnsOf(command), table);
     this.#driftCheck = new DriftCheck({
       lister: this.lister,
       schedule: this.#schedule,
       mutex: this.#mutex,
       loaded: () => this.#loaded,
       revision: async () => this.#monitor?.revision(),
-      differences: (live) => this.differences(live),
     });
   }
 
@@ -164,15 +165,15 @@ export class TableDriver<Model extends Table = Table> {
     if (paused !== undefined || !keepsStructure) await before?.reference.reading;
     const tracker = this.#monitor?.tracker;
     if (scope === "table") this.kernel.forgetAddresses();
-    const refill = scope === "table" ? (this.#options.refill?.() ?? "") : "";
-    const filled = transactions.map((script) => script + refill);
-    const scripts = staging ? [...staging.before, ...filled, ...staging.after] : filled;
+    const refill = scope === "table" ? scriptCommands(this.#options.refill?.() ?? "") : [];
+    const filled = transactions.map((transaction) => [...transaction, ...refill]);
+    const steps = staging ? [...staging.before, ...filled, ...staging.after] : filled;
     // If nft does not answer or stops halfway, the next load must be a full one.
     this.#loaded = undefined;
     paused?.pause();
     try {
-      for (const [index, script] of scripts.entries()) {
-        const answer = await this.#run(script, {
+      for (const [index, step] of steps.entries()) {
+        const answer = await this.#run(step, {
           from: scope === "table" ? table : before?.table,
           to: table,
           waitsForPackets: index > 0 || scope === "rules",
@@ -209,15 +210,14 @@ export class TableDriver<Model extends Table = Table> {
     return true;
   }
 
-  /** Runs one transaction that the monitor does not report. The table must exist after it. */
+  /** Has nft run one transaction that the monitor does not report. The table must exist after it. */
   run(script: string): Promise<NftResponse> {
-    return this.#run(script, { from: this.installed, to: this.installed });
+    return this.#run(scriptCommands(script), { from: this.installed, to: this.installed });
   }
 
-  async #run(script: string, context: ScriptContext): Promise<NftResponse> {
-    const send = (adapted: string) =>
-      this.#loader.run(adapted, { ...context, ending: this.#monitor?.sign() });
-    return shorten(await this.kernel.run(script, send));
+  async #run(transaction: Transaction, context: TransactionContext): Promise<NftResponse> {
+    const signature = this.#monitor?.sign();
+    return shorten(await this.#loader.run(transaction, { ...context, signature }));
   }
 
   /** Returns one message per difference between the installed table and a listing. Use `structure` for a terse one. */
@@ -267,7 +267,7 @@ export class TableDriver<Model extends Table = Table> {
   /** Calls `changed` when another process modifies the table, or it is out of date. Returns a function that stops this. */
   watch(changed: TableListener): () => void {
     this.#monitor ??= new NftMonitor({
-      command: this.#nft,
+      netns: netnsOf(this.#nft),
       table: this.#options.table,
       load: async (barrier) => {
         const answer = await this.#loader.run(barrier);
@@ -313,7 +313,7 @@ export class TableDriver<Model extends Table = Table> {
     if (this.installed ?? (await this.lister.listTerse())) await this.remove();
   }
 
-  /** Stops the driver's nft processes. The table stays. */
+  /** Stops the driver's nft processes, and closes its sockets. The table stays. */
   close(): void {
     this.#stopMonitor();
     this.#checker.close();

@@ -1,35 +1,25 @@
 import { expect, it } from "vitest";
+import { changeElements, scriptCommands } from "../table/commands.ts";
 import { SetElements } from "../table/set-elements.ts";
-import type { AddressSet } from "../table/table.ts";
 import { encodeBatch } from "./batch.ts";
+import { parseTableId } from "./messages.ts";
 
-const elements = SetElements.of([]);
-const SETS: readonly AddressSet[] = [
-  { name: "hosts", type: "ipv4_addr", interval: false, elements },
-  { name: "nets", type: "ipv4_addr", interval: true, elements },
+const TABLE = parseTableId("inet t");
+const HOSTS = { name: "hosts", type: "ipv4_addr", interval: false, elements: SetElements.of([]) };
+const SIMPLE = [
+  ...changeElements("add", HOSTS, ["10.0.0.1", "10.0.0.2"]),
+  { kind: "chain", verb: "delete", name: "old" },
 ];
-const SIMPLE = "add element inet t hosts { 10.0.0.1, 10.0.0.2 }\ndelete chain inet t old\n";
 
 it("encodes addresses and regular chains", () => {
-  expect(encodeBatch(SIMPLE, "inet t", SETS)).toBeDefined();
+  expect(encodeBatch(TABLE, SIMPLE)).toHaveLength(2);
 });
 
 it.each([
-  "add element inet t nets { 10.0.0.1 }",
-  "add element inet t hosts { 10.0.0.0/8 }",
-  "add element inet t hosts { 10.0.0.1-10.0.0.3 }",
-  "add element inet t hosts { ::1 }",
-  "add element inet t hosts { 10.0.0.1 timeout 5s }",
-  "add element inet t hosts { 10.0.0.1 }; add element inet t hosts { 10.0.0.2 }",
-  "add element inet other hosts { 10.0.0.1 }",
-  "delete element inet t unknown { 10.0.0.1 }",
-  "delete element inet t hosts",
-  "add chain inet t input { policy drop; }",
-  "flush set inet t hosts",
-])("leaves a whole script to nft if it contains `%s`", (line) => {
-  expect(encodeBatch(`${SIMPLE}${line}\n`, "inet t", SETS)).toBeUndefined();
-});
-
-it("does not encode an empty script, which the kernel would not answer", () => {
-  expect(encodeBatch("", "inet t", SETS)).toBeUndefined();
+  ["an interval set", changeElements("add", { ...HOSTS, interval: true }, ["10.0.0.1"])],
+  ["a map", changeElements("add", { name: "map", entries: new Map() }, ["10.0.0.1 : drop"])],
+  ["a flush", [{ kind: "chain", verb: "flush", name: "old" }]],
+  ["a script", scriptCommands("add rule inet t input drop\n")],
+])("leaves the whole transaction to nft if it has %s", (_, commands) => {
+  expect(encodeBatch(TABLE, [...SIMPLE, ...commands])).toBeUndefined();
 });

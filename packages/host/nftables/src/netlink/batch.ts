@@ -1,110 +1,109 @@
-/** Translates the simplest nft scripts into the netlink batch that nft would send for them. */
-import { parseIp } from "@ringwall/addresses";
-import type { AddressSet } from "../table/table.ts";
+/** Encodes and commits the transactions that need no compiling. */
 import {
-  ACKNOWLEDGED_REQUEST,
+  encodeAddress,
+  encodeAttribute,
+  encodeNetfilterMessage,
+  FLAG,
+  type KernelError,
+  type RequestSocket,
+} from "@ringwall/netlink";
+import type { Command, Transaction } from "../table/commands.ts";
+import {
+  asTransaction,
   CHAIN,
   ELEMENT,
   ELEMENT_LIST,
-  encodeAttribute,
-  encodeMessage,
   MESSAGE,
-  parseTableId,
-  REQUEST,
   TABLE_ATTRIBUTE,
+  type TableId,
 } from "./messages.ts";
 
-/**
- * Enough for about 500 IPv4 addresses. A character becomes at most 7 bytes, so a batch fits both
- * an attribute's 16-bit length and a socket's default send buffer.
- */
-export const MAX_SCRIPT_CHARACTERS = 8192;
-
-const COMMAND = /^(add|delete) (chain|element) (\w+ \w+) (\w+)(?: \{ (.+) \})?$/;
-const NFTABLES_SUBSYSTEM = 10;
-const CREATE = 0x400;
 const LIST_ITEM = 1;
 const DATA_VALUE = 1;
-const KEY_BYTES = { ipv4_addr: 4, ipv6_addr: 16 } as const;
-const BATCH_HEADER = { flags: REQUEST, resource: NFTABLES_SUBSYSTEM };
-const BEGIN = encodeMessage({ type: MESSAGE.beginBatch, ...BATCH_HEADER });
-const END = encodeMessage({ type: MESSAGE.endBatch, ...BATCH_HEADER });
+/** An IPv6 element has 28 bytes, and the length of their list must fit into 16 bits. */
+const ELEMENTS_PER_MESSAGE = 2048;
 
-interface Command {
-  readonly type: number;
-  readonly flags: number;
-  readonly attributes: readonly Buffer[];
+/** A netlink message, and the command or the part of one that it encodes. */
+interface Step {
+  readonly command: Command;
+  readonly message: Buffer;
+}
+
+export type Batch = readonly Step[];
+
+/** Why the kernel has refused a batch. Nothing of it has then taken effect. */
+export interface Refusal {
+  readonly error: KernelError;
+  /** Undefined if no single command is at fault. */
+  readonly command: Command | undefined;
+}
+
+/** Returns undefined unless the transaction only adds and deletes regular chains and bare addresses. */
+export function encodeBatch(table: TableId, transaction: Transaction): Batch | undefined {
+  if (!transaction.every(isEncodable)) return undefined;
+  const tableName = encodeAttribute(TABLE_ATTRIBUTE, table.name);
+  return transaction.flatMap(split).map((command) => {
+    const [type, ...attributes] = encodeCommand(command);
+    const flags = command.verb === "add" ? FLAG.create : 0;
+    const header = { type, flags, family: table.family };
+    return { command, message: encodeNetfilterMessage(header, [tableName, ...attributes]) };
+  });
+}
+
+/** Returns undefined once the kernel has committed the batch. Rejects if the socket fails. */
+export async function commitBatch(
+  socket: RequestSocket,
+  batch: Batch,
+): Promise<Refusal | undefined> {
+  const { failures } = await socket.send(asTransaction(batch.map(({ message }) => message)));
+  const [first] = failures;
+  return first && { error: first.error, command: batch[first.index - 1]?.command };
 }
 
 /**
- * Encodes a script as one transaction, in the order of its commands. Returns undefined unless it
- * only adds and deletes regular chains, and addresses of those `sets` that hold no prefixes.
+ * Waits until every packet that is now in a chain has left it.
  *
- * Only the last command asks for an acknowledgement. The kernel answers after the commit and
- * reports errors first (`nfnetlink_rcv_batch` in net/netfilter/nfnetlink.c), so its first answer is
- * the outcome of the whole batch.
+ * A commit does not wait for packets, but the abort of a refused batch does, before the kernel answers
+ * (`synchronize_rcu` in `__nf_tables_abort`, net/netfilter/nf_tables_api.c). No table has this chain.
  */
-export function encodeBatch(
-  script: string,
-  table: string,
-  sets: readonly AddressSet[],
-): Buffer | undefined {
-  if (script.length > MAX_SCRIPT_CHARACTERS) return undefined;
-  const { family, name } = parseTableId(table);
-  const tableName = encodeAttribute(TABLE_ATTRIBUTE, name);
-  const lines = script.trimEnd().split("\n");
-  const messages: Buffer[] = [];
-  for (const [index, line] of lines.entries()) {
-    const command = parseCommand(line, table, sets);
-    if (command === undefined) return undefined;
-    const { type, attributes } = command;
-    const flags = command.flags | (index === lines.length - 1 ? ACKNOWLEDGED_REQUEST : REQUEST);
-    messages.push(encodeMessage({ type, flags, family }, [tableName, ...attributes]));
-  }
-  return Buffer.concat([BEGIN, ...messages, END]);
+export async function waitForPackets(socket: RequestSocket, table: TableId): Promise<void> {
+  const batch = encodeBatch(table, [{ kind: "chain", verb: "delete", name: "no such chain" }]);
+  const refusal = await commitBatch(socket, batch ?? []);
+  if (refusal !== undefined && refusal.error.errno !== "ENOENT") throw refusal.error;
 }
 
-/** Encodes a transaction that the kernel always refuses: it deletes a chain that no table has. */
-export function encodeRefusedBatch(table: string): Buffer {
-  const { family, name } = parseTableId(table);
-  const command = encodeMessage({ type: MESSAGE.deleteChain, flags: REQUEST, family }, [
-    encodeAttribute(TABLE_ATTRIBUTE, name),
-    encodeAttribute(CHAIN.name, "no such chain"),
-  ]);
-  return Buffer.concat([BEGIN, command, END]);
+type Encodable = Exclude<Command, { kind: "script" }>;
+
+function isEncodable(command: Command): command is Encodable {
+  if (command.kind === "elements") return command.areAddresses;
+  return command.kind === "chain" && command.verb !== "flush";
 }
 
-function parseCommand(
-  line: string,
-  table: string,
-  sets: readonly AddressSet[],
-): Command | undefined {
-  const [, verb, object, owner, name = "", contents] = COMMAND.exec(line) ?? [];
-  if (owner !== table) return undefined;
-  const adds = verb === "add";
-  const flags = adds ? CREATE : 0;
-  if (object === "chain") {
-    if (contents !== undefined) return undefined;
-    const type = adds ? MESSAGE.newChain : MESSAGE.deleteChain;
-    return { type, flags, attributes: [encodeAttribute(CHAIN.name, name)] };
-  }
-  const set = sets.find((each) => each.name === name);
-  // An interval set would take a lone key as the start of a range without an end.
-  if (set === undefined || set.interval) return undefined;
-  const elements = contents?.split(", ").map((text) => encodeElement(text, KEY_BYTES[set.type]));
-  if (!elements?.every((element) => element !== undefined)) return undefined;
-  const attributes = [
-    encodeAttribute(ELEMENT_LIST.set, name),
-    encodeAttribute(ELEMENT_LIST.elements, elements),
+function split(command: Encodable): Encodable[] {
+  if (command.kind !== "elements") return [command];
+  const { elements } = command;
+  return Array.from({ length: Math.ceil(elements.length / ELEMENTS_PER_MESSAGE) }, (_, part) => ({
+    ...command,
+    elements: elements.slice(part * ELEMENTS_PER_MESSAGE, (part + 1) * ELEMENTS_PER_MESSAGE),
+  }));
+}
+
+function encodeCommand(command: Encodable): [type: number, ...attributes: Buffer[]] {
+  const adds = command.verb === "add";
+  if (command.kind !== "elements")
+    return [
+      adds ? MESSAGE.newChain : MESSAGE.deleteChain,
+      encodeAttribute(CHAIN.name, command.name),
+    ];
+  return [
+    adds ? MESSAGE.newElements : MESSAGE.deleteElements,
+    encodeAttribute(ELEMENT_LIST.set, command.set),
+    encodeAttribute(ELEMENT_LIST.elements, command.elements.map(encodeElement)),
   ];
-  return { type: adds ? MESSAGE.newElements : MESSAGE.deleteElements, flags, attributes };
 }
 
-function encodeElement(address: string, keyBytes: number): Buffer | undefined {
-  const groups = parseIp(address);
-  if (groups?.length !== keyBytes / 2) return undefined;
-  const key = Buffer.alloc(keyBytes);
-  for (const [index, group] of groups.entries()) key.writeUInt16BE(group, 2 * index);
-  const value = encodeAttribute(DATA_VALUE, key);
+/** The kernel refuses a key whose length does not fit the set. */
+function encodeElement(address: string): Buffer {
+  const value = encodeAttribute(DATA_VALUE, encodeAddress(address) ?? Buffer.alloc(0));
   return encodeAttribute(LIST_ITEM, [encodeAttribute(ELEMENT.key, [value])]);
 }

@@ -1,20 +1,17 @@
 /** Decodes set elements into the form that `nft -j -n` prints. */
-import { formatIp } from "@ringwall/addresses";
-import { forEachYielding } from "../table/for-each-yielding.ts";
+
 import {
   type Attributes,
   align,
   attributesOf,
-  ELEMENT,
-  ELEMENT_LIST,
+  readAddress,
   readAttributes,
-  readComment,
   readList,
   readNumber,
-  readPackets,
   readString,
-  serialize,
-} from "./messages.ts";
+} from "@ringwall/netlink";
+import { forEachYielding } from "../table/for-each-yielding.ts";
+import { ELEMENT, ELEMENT_LIST, readComment, readPackets, serialize } from "./messages.ts";
 
 const INTERVAL_END = 1;
 const VERDICTS: Readonly<Record<number, string>> = {
@@ -31,14 +28,13 @@ interface Field {
   read(key: Buffer, at: number): string | number;
 }
 
-const IPV6_GROUPS = [0, 2, 4, 6, 8, 10, 12, 14];
 const HOST_ORDER: Field = { bytes: 4, read: (key, at) => key.readUInt32LE(at) };
 
 /** By nft's number for the data type. The type of a concatenation has 6 bits for each field. */
 const FIELDS: Readonly<Record<number, Field>> = {
   // ipv4_addr, ipv6_addr, ether_addr
-  7: { bytes: 4, read: (key, at) => formatIp([key.readUInt16BE(at), key.readUInt16BE(at + 2)]) },
-  8: { bytes: 16, read: (key, at) => formatIp(IPV6_GROUPS.map((n) => key.readUInt16BE(at + n))) },
+  7: { bytes: 4, read: (key, at) => readAddress(key.subarray(at, at + 4)) },
+  8: { bytes: 16, read: (key, at) => readAddress(key.subarray(at, at + 16)) },
   9: { bytes: 6, read: (key, at) => key.toString("hex", at, at + 6).replace(/..\B/g, "$&:") },
   // inet_proto, inet_service
   12: { bytes: 1, read: (key, at) => key.readUInt8(at) },

@@ -6,8 +6,8 @@ import { packetCidr } from "@ringwall/addresses";
 import type { Tuple } from "../conntrack/tcp-entries.ts";
 import type { ConntrackLabel } from "../rules/conntrack-labels.ts";
 import { L4 } from "../rules/l4-protocol.ts";
-import { attributesOf, readAttributes } from "./messages.ts";
-import { withDumps } from "./requests.ts";
+import { attributesOf, readAttributes } from "./relay-messages.ts";
+import { withDumps } from "./relay-requests.ts";
 
 const GET_CONNECTIONS = 0x101;
 const ALL_FAMILIES = 0;

@@ -1,7 +1,7 @@
 import { platform } from "node:os";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { typeOf } from "./messages.ts";
 import { followNetwork, type NetworkRelay } from "./network-events.ts";
+import { typeOf } from "./relay-messages.ts";
 
 /** RTM_GETLINK, RTM_GETADDR and RTM_GETROUTE. */
 const READING_TYPES = [18, 22, 26];

@@ -1,6 +1,7 @@
 /** The kernel's events about links, addresses and routes. The numbers are from linux/rtnetlink.h. */
-import { encodeMessage, HEADER_BYTES, MESSAGE, typeOf } from "./messages.ts";
+
 import { type Relay, startRelay } from "./relay.ts";
+import { encodeMessage, HEADER_BYTES, MESSAGE, typeOf } from "./relay-messages.ts";
 
 /** What an event is about. `fdb` is the forwarding database of a bridge or a VXLAN device. */
 export type NetworkPart = "link" | "address" | "route" | "fdb";

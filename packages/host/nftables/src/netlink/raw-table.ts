@@ -1,21 +1,19 @@
 /** A table as the kernel has dumped it. Decoding it takes longer than the dump, and needs no kernel. */
-import { isSignatureChain } from "../driver/signatures.ts";
-import { forEachYielding } from "../table/for-each-yielding.ts";
-import { type ListedObject, type LiveTable, LiveTableBuilder } from "../table/live-table.ts";
+
 import {
   type Attributes,
   attributesOf,
-  CHAIN,
   readAttributes,
-  readComment,
   readList,
   readNumber,
-  readPackets,
   readString,
-  SET,
-  SET_FLAG,
-  serialize,
-} from "./messages.ts";
+} from "@ringwall/netlink";
+import type { BodyDigest } from "@ringwall/wire";
+import { isSignatureChain } from "../driver/signatures.ts";
+import { forEachYielding } from "../table/for-each-yielding.ts";
+import { type LiveRule, type LiveTable, TWIN_COMMENT } from "../table/live-table.ts";
+import { BODY_CHAIN } from "../table/table.ts";
+import { CHAIN, readComment, readPackets, SET, SET_FLAG, serialize } from "./messages.ts";
 
 const RULE = { chain: 2, expressions: 4, userData: 7 } as const;
 const LOOKUP = { source: 2, destination: 3, flags: 5 } as const;
@@ -44,31 +42,45 @@ export interface RawTable {
 
 /** Decodes a table in slices, so that a large one delays no other work. */
 export async function decodeTable(raw: RawTable): Promise<LiveTable> {
-  const builder = new LiveTableBuilder();
-  await forEachYielding(decodeObjects(raw), (object) => builder.add(object));
-  return builder.table;
-}
-
-function* decodeObjects(raw: RawTable): Generator<ListedObject> {
-  yield ["table", { name: raw.name, flags: raw.flags || undefined }];
-  for (const [name, set] of raw.sets) {
+  const frame = new Map([[`table ${raw.name}`, `${raw.flags}`]]);
+  const members = new Map<string, readonly unknown[]>();
+  const chains = new Map<string, boolean>();
+  const rules: LiveRule[] = [];
+  let body: BodyDigest | undefined;
+  await forEachYielding(raw.sets, ([name, set]) => {
     const kind = readNumber(set[SET.flags]) & SET_FLAG.map ? "map" : "set";
-    const declaration = serialize(set, Object.values(SET_DECLARATION));
-    yield [kind, { name, declaration, elem: raw.members.get(name) }];
-  }
-  for (const chain of raw.chains) {
+    frame.set(`${kind} ${name}`, serialize(set, Object.values(SET_DECLARATION)));
+    members.set(name, raw.members.get(name) ?? []);
+  });
+  await forEachYielding(raw.chains, (chain) => {
     const name = readString(chain[CHAIN.name]);
-    // A hook or a rule still makes a chain of that name count as drift.
-    if (isSignatureChain(name) && chain[CHAIN.hook] === undefined) continue;
-    const declaration = serialize(chain, Object.values(CHAIN));
-    yield ["chain", { name, declaration, hook: chain[CHAIN.hook] && true }];
-  }
-  for (const rule of raw.rules) yield decodeRule(attributesOf(rule), raw.anonymous);
-  for (const name of raw.objects) yield ["object", { name }];
+    const hasHook = chain[CHAIN.hook] !== undefined;
+    // A hook or a rule still makes a chain of these names count as drift.
+    if (isSignatureChain(name) && !hasHook) return;
+    if (name.startsWith(BODY_CHAIN) && !hasHook) {
+      // The cast is safe: the value is only ever compared with a real digest.
+      body = name.slice(BODY_CHAIN.length) as BodyDigest;
+      return;
+    }
+    frame.set(`chain ${name}`, serialize(chain, Object.values(CHAIN)));
+    chains.set(name, hasHook);
+  });
+  await forEachYielding(raw.rules, (message) => {
+    const { code, ...rule } = decodeRule(attributesOf(message), raw.anonymous);
+    const part = `chain ${rule.chain}`;
+    frame.set(part, `${frame.get(part) ?? ""}\n${code} ${JSON.stringify(rule.comment)}`);
+    const first = rule.comment === TWIN_COMMENT ? rules.pop() : undefined;
+    rules.push(first ? { ...first, packets: first.packets + rule.packets } : rule);
+  });
+  for (const name of raw.objects) frame.set(`object ${name}`, "");
+  return { frame, body, isDormant: raw.flags !== 0, chains, rules, members };
 }
 
 /** The kernel numbers anonymous sets differently in each load, so their elements replace their names. */
-function decodeRule(rule: Attributes, anonymous: RawTable["anonymous"]): ListedObject {
+function decodeRule(
+  rule: Attributes,
+  anonymous: RawTable["anonymous"],
+): LiveRule & { readonly code: string } {
   const expressions = readList(rule[RULE.expressions]);
   const code = expressions.map(([, nameBytes, data]) => {
     const name = readString(nameBytes);
@@ -78,7 +90,10 @@ function decodeRule(rule: Attributes, anonymous: RawTable["anonymous"]): ListedO
     const set = readString(lookup[1]);
     return `${name} ${anonymous.get(set)?.elements ?? set} ${serialize(lookup, Object.values(LOOKUP))}`;
   });
-  const chain = readString(rule[RULE.chain]);
-  const expr = [{ counter: { packets: readPackets(expressions) } }];
-  return ["rule", { chain, comment: readComment(rule[RULE.userData]), code: code.join(), expr }];
+  return {
+    chain: readString(rule[RULE.chain]),
+    comment: readComment(rule[RULE.userData]) ?? "",
+    packets: BigInt(readPackets(expressions) ?? 0),
+    code: code.join(),
+  };
 }

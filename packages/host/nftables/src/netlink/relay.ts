@@ -1,6 +1,6 @@
 import { type ChildProcessWithoutNullStreams, spawn } from "node:child_process";
 import { endianness } from "node:os";
-import { align, HEADER_BYTES } from "./messages.ts";
+import { align, HEADER_BYTES } from "./relay-messages.ts";
 import { RELAY_SOURCE } from "./relay-source.ts";
 
 /**

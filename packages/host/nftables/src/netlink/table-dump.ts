@@ -1,16 +1,14 @@
+import { AgentError } from "@ringwall/basics";
+import { type Attributes, attributesOf, readNumber, readString } from "@ringwall/netlink";
 import { forEachYielding } from "../table/for-each-yielding.ts";
 import type { LiveTable } from "../table/live-table.ts";
 import { decodeElements, serializeElements } from "./elements.ts";
 import {
-  type Attributes,
-  attributesOf,
   CHAIN,
   generationOf,
   isAboutTable,
   MESSAGE,
   parseTableId,
-  readNumber,
-  readString,
   SET,
   SET_FLAG,
   serialize,
@@ -28,8 +26,6 @@ const MAX_ATTEMPTS = 20;
 /** In a set that packets fill, new elements explain this share of duplicates. */
 const USUAL_DUPLICATES = 0.02;
 const MAX_ELEMENT_DUMPS = 3;
-/** Each set needs a request of its own, but so many share one round trip to the relay. */
-const SETS_PER_ROUND_TRIP = 64;
 
 /** `terse` leaves out the elements of named sets, and `sets` everything but those sets. */
 type Scope = "terse" | "sets" | "full";
@@ -71,18 +67,16 @@ export class TableDump {
       if (table === undefined || readNumber(table[TABLE.handle]) !== handle) continue;
       return { name: this.#table.name, handle, flags: readNumber(table[TABLE.flags]), ...contents };
     }
-    throw new Error("another process keeps replacing it");
+    throw new AgentError("backend-unavailable", "another process keeps replacing it");
   }
 
   /** Returns the elements of some sets of a dumped table. A set that does not exist has none. */
   async readSets({ sets }: RawTable, names: readonly string[]): Promise<LiveTable["members"]> {
     const members = new Map<string, readonly unknown[]>();
-    const read = async (name: string) => {
+    for (const name of names) {
       const set = sets.get(name);
       members.set(name, set === undefined ? [] : await this.#readElements(set));
-    };
-    for (let at = 0; at < names.length; at += SETS_PER_ROUND_TRIP)
-      await Promise.all(names.slice(at, at + SETS_PER_ROUND_TRIP).map(read));
+    }
     return members;
   }
 
@@ -172,7 +166,7 @@ export class TableDump {
       if (text === previous) return own;
       previous = text;
     }
-    throw new Error("another process keeps changing it");
+    throw new AgentError("backend-unavailable", "another process keeps changing it");
   }
 }
 

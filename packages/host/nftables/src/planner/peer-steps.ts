@@ -1,7 +1,7 @@
 /** Orders the changes to the peers of allow, deny and pass rules. */
 import { RuleAction } from "@ringwall/wire";
+import { type Command, changeElements, type Transaction } from "../table/commands.ts";
 import type { ListDifference } from "../table/list-difference.ts";
-import { elementCommands } from "../table/script.ts";
 import type { AddressSet, Table } from "../table/table.ts";
 
 /** The elements added to and removed from one set. */
@@ -11,10 +11,10 @@ export interface SetChange extends ListDifference {
 
 /** Commands for the transaction before the rules switch, and for the transactions after that. */
 export interface PeerSteps {
-  readonly tighten: readonly string[];
+  readonly tighten: Transaction;
   /** Changes the peers of pass rules. That can both open and close, so it counts as the switch. */
-  readonly pass: readonly string[];
-  readonly loosen: readonly (readonly string[])[];
+  readonly pass: Transaction;
+  readonly loosen: readonly Transaction[];
 }
 
 /**
@@ -31,7 +31,7 @@ export function planPeerSteps(
   const [allowing, denying] = [of(RuleAction.ALLOW), of(RuleAction.DENY)];
   const passing = of(RuleAction.PASS);
   if (passing.length > 0 && (switchesRules || !isAtomic(passing))) return undefined;
-  const pass = replacements(to, passing);
+  const pass = replacements(passing);
   const movesAhead = mayMiss(allowing);
   const changesSet = movesAhead || mayMiss(allowing.toReversed());
   const addsFirst = to.hasOrderedSets === true ? movesAhead : changesSet;
@@ -45,32 +45,26 @@ export function planPeerSteps(
   const allLeaveFirst =
     switchesRules || pass.length > 0 || (needsOrder && !changesSet && !exchanges);
   const leavesFirst = (peer: string) => allLeaveFirst || isLocal(peer);
-  const tighten = [...additions(to, denying), ...removals(to, allowing, leavesFirst)];
-  const joining = additions(to, allowing);
-  const leaving = removals(to, allowing, (peer) => !leavesFirst(peer));
-  const undenied = removals(to, denying);
+  const tighten = [...additions(denying), ...removals(allowing, leavesFirst)];
+  const joining = additions(allowing);
+  const leaving = removals(allowing, (peer) => !leavesFirst(peer));
+  const undenied = removals(denying);
   if (leaving.length === 0) return { tighten, pass, loosen: [[...joining, ...undenied]] };
   const moves = addsFirst ? [joining, leaving] : [[...leaving, ...joining]];
   return { tighten, pass, loosen: [...moves, undenied] };
 }
 
 /** Returns the commands for changes that need no order. A prefix can replace one that it overlaps. */
-export function replacements(table: Table, changes: readonly SetChange[]): string[] {
-  return [...removals(table, changes), ...additions(table, changes)];
+export function replacements(changes: readonly SetChange[]): Command[] {
+  return [...removals(changes), ...additions(changes)];
 }
 
-function additions({ name }: Table, changes: readonly SetChange[]): string[] {
-  return changes.flatMap(({ set, added }) => elementCommands("add", name, set.name, added));
+function additions(changes: readonly SetChange[]): Command[] {
+  return changes.flatMap(({ set, added }) => changeElements("add", set, added));
 }
 
-function removals(
-  { name }: Table,
-  changes: readonly SetChange[],
-  only = (_peer: string) => true,
-): string[] {
-  return changes.flatMap(({ set, removed }) =>
-    elementCommands("delete", name, set.name, removed.filter(only)),
-  );
+function removals(changes: readonly SetChange[], only = (_peer: string) => true): Command[] {
+  return changes.flatMap(({ set, removed }) => changeElements("delete", set, removed.filter(only)));
 }
 
 /**

@@ -2,7 +2,7 @@
 import type { LiveTable } from "../table/live-table.ts";
 import { tableScript, toScript } from "../table/script.ts";
 import { BODY_CHAIN, type Table } from "../table/table.ts";
-import { planFullLoad, planRewrite, type TableUpdate } from "./plan-update.ts";
+import { planFullLoad, rewriteScript, type TableUpdate } from "./plan-update.ts";
 import { hasStandIns, needsStandIns, planStandIns } from "./stand-ins.ts";
 
 /** The kinds and names of what a layout creates. Any other name could break out of a command. */
@@ -57,5 +57,5 @@ export function planReload(
  */
 export function overwriteScript(table: Table): string {
   const { name, addressSets } = table;
-  return tableScript({ name, addressSets }, 0) + planRewrite(table).transactions.join("");
+  return tableScript({ name, addressSets }, 0) + rewriteScript(table);
 }

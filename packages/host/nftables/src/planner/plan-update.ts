@@ -1,6 +1,12 @@
-/** The nft transactions that load a table, or that lead from one version of it to the next. */
+/** The transactions that load a table, or that lead from one version of it to the next. */
 import { RuleAction } from "@ringwall/wire";
-import { elementCommands, fullScript, tableScript, toScript } from "../table/script.ts";
+import {
+  type Command,
+  changeElements,
+  scriptCommands,
+  type Transaction,
+} from "../table/commands.ts";
+import { fullScript, tableScript, toScript } from "../table/script.ts";
 import {
   BODY_CHAIN,
   type Chain,
@@ -20,7 +26,7 @@ export interface TableUpdate {
    * The transactions to run, in order. A packet can see one set before a transaction and the next
    * set after it, so changes that must be visible first have a transaction of their own.
    */
-  readonly transactions: readonly string[];
+  readonly transactions: readonly Transaction[];
   /** Number of addresses added or deleted. */
   readonly elements: number;
   /** `elements`, plus the number of rules written. */
@@ -30,8 +36,8 @@ export interface TableUpdate {
 
 /** The transactions around a full load that create and remove its stand-ins (stand-ins.ts). */
 export interface Staging {
-  readonly before: readonly string[];
-  readonly after: readonly string[];
+  readonly before: readonly Transaction[];
+  readonly after: readonly Transaction[];
 }
 
 /** A change of up to this many elements is made in place, however small the sets are. */
@@ -46,18 +52,23 @@ export function isCheaperToRefill(changed: number, total: number): boolean {
 export function planFullLoad(table: Table, script = fullScript(table)): TableUpdate {
   const elements = countElements(table.addressSets);
   const size = elements + countRules(table.chains);
-  return { scope: "table", transactions: [script], elements, size };
+  return { scope: "table", transactions: [scriptCommands(script)], elements, size };
 }
 
 /** Like `planFullLoad`, but deletes only the chains in `retired`, so dynamic sets keep their elements. */
 export function planRewrite(table: Table, retired: readonly string[] = []): TableUpdate {
+  return planFullLoad(table, rewriteScript(table, retired));
+}
+
+/** Returns the one transaction of `planRewrite`. */
+export function rewriteScript(table: Table, retired: readonly string[] = []): string {
   const { name, addressSets } = table;
   const commands = [
     `flush table ${name}`,
     ...addressSets.map((set) => `flush set ${name} ${set.name}`),
     ...retired.map((chain) => `delete chain ${name} ${chain}`),
   ];
-  return planFullLoad(table, toScript(commands) + tableScript(table));
+  return toScript(commands) + tableScript(table);
 }
 
 /**
@@ -67,7 +78,6 @@ export function planRewrite(table: Table, retired: readonly string[] = []): Tabl
  * layout must then give it a new name, or load the whole table.
  */
 export function planUpdate(from: Table, to: Table): TableUpdate | undefined {
-  const { name } = to;
   const { reachable, unreachable } = setChanges(from, to);
   const { bind, unbind } = bindingCommands(from, to);
   const { prepare, rewrite, cleanUp, created, written } = structureSteps(
@@ -78,7 +88,7 @@ export function planUpdate(from: Table, to: Table): TableUpdate | undefined {
   const peers = planPeerSteps(from, to, reachable, bind.length + rewrite.length > 0);
   if (peers === undefined) return undefined;
   const steps = [
-    [...prepare, ...replacements(to, unreachable)],
+    [...prepare, ...replacements(unreachable)],
     peers.tighten,
     peers.pass,
     // An address falls back on the fixed chains only while it is unbound in the table that they are from.
@@ -87,11 +97,13 @@ export function planUpdate(from: Table, to: Table): TableUpdate | undefined {
     cleanUp,
   ].filter((commands) => commands.length > 0);
   const unordered = reachable.filter(({ set }) => set.action === undefined);
-  const last = [...(steps.pop() ?? []), ...replacements(to, unordered)];
+  const last = [...(steps.pop() ?? []), ...replacements(unordered)];
   // The digest changes last, so that the table never claims a policy that it has only in part.
   if (from.body !== to.body) {
-    const marker = `chain ${name} ${BODY_CHAIN}`;
-    last.unshift(`delete ${marker}${from.body}`, `add ${marker}${to.body}`);
+    last.unshift(
+      { kind: "chain", verb: "delete", name: BODY_CHAIN + from.body },
+      { kind: "chain", verb: "add", name: BODY_CHAIN + to.body },
+    );
   }
   const elements = [...reachable, ...unreachable].reduce(
     (sum, { added, removed }) => sum + added.length + removed.length,
@@ -99,7 +111,7 @@ export function planUpdate(from: Table, to: Table): TableUpdate | undefined {
   );
   return {
     scope: prepare.length + rewrite.length + cleanUp.length > 0 ? "rules" : "elements",
-    transactions: last.length === 0 ? [] : [...steps, last].map(toScript),
+    transactions: last.length === 0 ? [] : [...steps, last],
     elements,
     size: elements + countRules(written),
   };
@@ -123,18 +135,19 @@ function setChanges(from: Table, to: Table): Record<"reachable" | "unreachable",
 }
 
 /** Returns the commands that add or replace bindings, and those that delete the ones that `to` lacks. */
-function bindingCommands(from: Table, to: Table): Record<"bind" | "unbind", string[]> {
-  const [bind, unbind]: [string[], string[]] = [[], []];
-  for (const { name, entries } of to.bindingSets ?? []) {
-    const former = from.bindingSets?.find((set) => set.name === name)?.entries;
+function bindingCommands(from: Table, to: Table): Record<"bind" | "unbind", Command[]> {
+  const [bind, unbind]: [Command[], Command[]] = [[], []];
+  for (const set of to.bindingSets ?? []) {
+    const { name, entries } = set;
+    const former = from.bindingSets?.find((each) => each.name === name)?.entries;
     if (former === entries) continue;
     const changed = [...entries].filter(([key, rest]) => former?.get(key) !== rest);
     const replaced = changed.map(([key]) => key).filter((key) => former?.has(key));
     const added = changed.map((entry) => entry.join(" "));
     const gone = [...(former?.keys() ?? [])].filter((key) => !entries.has(key));
-    bind.push(...elementCommands("delete", to.name, name, replaced));
-    bind.push(...elementCommands("add", to.name, name, added));
-    unbind.push(...elementCommands("delete", to.name, name, gone));
+    bind.push(...changeElements("delete", set, replaced));
+    bind.push(...changeElements("add", set, added));
+    unbind.push(...changeElements("delete", set, gone));
   }
   return { bind, unbind };
 }
@@ -142,11 +155,11 @@ function bindingCommands(from: Table, to: Table): Record<"bind" | "unbind", stri
 /** The commands that change chains and declarations, and the sets and chains that they write. */
 interface StructureSteps {
   /** Declares what no packet can reach yet. */
-  readonly prepare: readonly string[];
+  readonly prepare: Transaction;
   /** Changes the rules that packets meet. */
-  readonly rewrite: readonly string[];
+  readonly rewrite: Transaction;
   /** Deletes what `rewrite` has not. */
-  readonly cleanUp: readonly string[];
+  readonly cleanUp: Transaction;
   readonly created: Table["addressSets"];
   readonly written: readonly Chain[];
 }
@@ -176,12 +189,17 @@ function structureSteps(from: Table, to: Table, rebinds: boolean): StructureStep
   const chainNames = ({ chains }: Table) => new Set(chains.map((chain) => chain.name));
   const [oldChains, newChains] = [chainNames(from), chainNames(to)];
   const [oldSets, newSets] = [new Set(setNames(from)), new Set(setNames(to))];
-  const flush = (chain: Chain) => `flush chain ${name} ${chain.name}`;
+  const flush = (chain: Chain): Command => ({ kind: "chain", verb: "flush", name: chain.name });
+  const drop = (kind: "chain" | "set", part: string): Command => ({
+    kind,
+    verb: "delete",
+    name: part,
+  });
   const gone = from.chains.filter((chain) => !newChains.has(chain.name));
   const remove = [
     ...gone.filter(({ rules }) => rules.length > 0).map(flush),
-    ...gone.map((chain) => `delete chain ${name} ${chain.name}`),
-    ...[...oldSets].filter((set) => !newSets.has(set)).map((set) => `delete set ${name} ${set}`),
+    ...gone.map((chain) => drop("chain", chain.name)),
+    ...[...oldSets].filter((set) => !newSets.has(set)).map((set) => drop("set", set)),
   ];
   const written = changedChains(from, to);
   const isLive = (chain: Chain) => chain.hook !== "" || oldChains.has(chain.name);
@@ -197,13 +215,15 @@ function structureSteps(from: Table, to: Table, rebinds: boolean): StructureStep
       ({ interval, action = RuleAction.ALLOW }) => interval || action !== RuleAction.ALLOW,
     );
   const adds = created.length + dynamicSets.length + chains.length > 0;
-  const prepare = isStaged && adds ? [tableScript(added)] : [];
+  const prepare = isStaged && adds ? scriptCommands(tableScript(added)) : [];
   if (live.length === 0) return { prepare, rewrite: [], cleanUp: remove, created, written };
   // Changed chains are flushed before anything they reference is deleted, and refilled last.
   const rewrite = [
     ...live.filter((chain) => oldChains.has(chain.name)).map(flush),
     ...(rebinds ? [] : remove),
-    tableScript(isStaged ? { name, chains: live } : { ...added, chains: written }),
+    ...scriptCommands(
+      tableScript(isStaged ? { name, chains: live } : { ...added, chains: written }),
+    ),
   ];
   return { prepare, rewrite, cleanUp: rebinds ? remove : [], created, written };
 }

@@ -3,6 +3,7 @@
  * only after those rules are in force, and a deleted map is empty at once, also for a packet that is
  * still in the old rules. During a reload the rules therefore use stand-ins: copies under other names.
  */
+import { scriptCommands } from "../table/commands.ts";
 import type { LiveTable } from "../table/live-table.ts";
 import { tableScript, toScript } from "../table/script.ts";
 import { type AddressSet, type BindingSet, changedChains, type Table } from "../table/table.ts";
@@ -51,7 +52,10 @@ export function planStandIns(table: Table, deletions: readonly string[]): StandI
       ...copies.map((set) => `delete set ${name} ${set.name}`),
     ]),
   ];
-  return { interim, staging: { before, after } };
+  return {
+    interim,
+    staging: { before: before.map(scriptCommands), after: after.map(scriptCommands) },
+  };
 }
 
 function mapsOf({ bindingSets = [] }: Table): BindingSet[] {

@@ -357,6 +357,12 @@ importers:
 
   packages/host/netlink:
     dependencies:
+      '@koromix/koffi-linux-arm64':
+        specifier: 3.5.1
+        version: 3.5.1
+      '@koromix/koffi-linux-x64':
+        specifier: 3.5.1
+        version: 3.5.1
       '@ringwall/addresses':
         specifier: workspace:*
         version: link:../../addresses
@@ -4415,8 +4421,7 @@ snapshots:
   '@koromix/koffi-freebsd-x64@3.5.1':
     optional: true
 
-  '@koromix/koffi-linux-arm64@3.5.1':
-    optional: true
+  '@koromix/koffi-linux-arm64@3.5.1': {}
 
   '@koromix/koffi-linux-arm@3.5.1':
     optional: true
@@ -4433,8 +4438,7 @@ snapshots:
   '@koromix/koffi-linux-riscv64@3.5.1':
     optional: true
 
-  '@koromix/koffi-linux-x64@3.5.1':
-    optional: true
+  '@koromix/koffi-linux-x64@3.5.1': {}
 
   '@koromix/koffi-openbsd-arm64@3.5.1':
     optional: true

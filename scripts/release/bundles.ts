@@ -4,6 +4,7 @@ import { build, type Metafile, type Plugin } from "esbuild";
 import { ENTRY_POINTS } from "../../packages/base/installation/src/programs.ts";
 import { bundleConsole } from "../bundle-console.ts";
 import { packagePath } from "../workspace.ts";
+import { shipKoffi } from "./koffi.ts";
 
 /** Oldest Node release line that the bundled programs run on. */
 export const OLDEST_NODE = 20;
@@ -65,9 +66,22 @@ export function bundlePrograms(
   return Promise.all(builds);
 }
 
-/** Returns the names of the programs' files in `directory`, with their licence notices. */
+/** Returns the names of the programs and native modules in `directory`, with their licence notices. */
 export function bundledFiles(directory: string): string[] {
-  return readdirSync(directory).filter((name) => /\.mjs(\.LEGAL\.txt)?$/.test(name));
+  return readdirSync(directory).filter((name) => /\.(mjs|node|LEGAL\.txt)$/.test(name));
+}
+
+/**
+ * Returns the esbuild plugins for a program that is bundled into `directory`. They add the files that
+ * esbuild's own metafile lacks to `inputs`.
+ */
+export function programPlugins(
+  root: string,
+  directory: string,
+  inputs: Metafile["inputs"] = {},
+): Plugin[] {
+  const plugins = [shipKoffi(directory, inputs), EMBED_RELAY, JSONC_AS_MODULE];
+  return [embedWorkers(root, inputs, plugins), ...plugins];
 }
 
 async function bundle(
@@ -76,10 +90,10 @@ async function bundle(
   names: readonly string[],
   splitting: boolean,
 ): Promise<Metafile> {
-  const workerInputs: Metafile["inputs"] = {};
+  const otherInputs: Metafile["inputs"] = {};
   const { metafile } = await build({
     ...COMMON_OPTIONS,
-    plugins: [embedWorkers(root, workerInputs), EMBED_RELAY, JSONC_AS_MODULE],
+    plugins: programPlugins(root, directory, otherInputs),
     absWorkingDir: root,
     entryPoints: names.map((name) => ({ in: entryPoint(root, name), out: name })),
     splitting,
@@ -95,29 +109,40 @@ async function bundle(
       js: 'import{createRequire as ringwallRequire}from"node:module";const require=ringwallRequire(import.meta.url);',
     },
   });
-  return { ...metafile, inputs: { ...workerInputs, ...metafile.inputs } };
+  return { ...metafile, inputs: { ...otherInputs, ...metafile.inputs } };
 }
 
 /**
  * Replaces each `worker-source.ts` with the bundled code of the `main.ts` beside it, so that a program
- * with a worker thread is still one file. Adds the workers' sources to `inputs`.
+ * with a worker thread or a child process is still one file. That code may embed further code, and its
+ * `import.meta.url` is the program's. Adds the embedded sources to `inputs`.
  */
-function embedWorkers(root: string, inputs: Metafile["inputs"]): Plugin {
+function embedWorkers(
+  root: string,
+  inputs: Metafile["inputs"],
+  plugins: readonly Plugin[],
+): Plugin {
   return {
     name: "embed-workers",
     setup(outer) {
       outer.onLoad({ filter: /worker-source\.ts$/ }, async ({ path }) => {
         const { outputFiles, metafile } = await build({
           ...COMMON_OPTIONS,
-          plugins: [EMBED_RELAY],
+          plugins: [embedWorkers(root, inputs, plugins), ...plugins],
           absWorkingDir: root,
           entryPoints: [join(path, "../main.ts")],
+          define: { "import.meta.url": "ringwallProgramUrl" },
           format: "cjs",
           write: false,
         });
         Object.assign(inputs, metafile.inputs);
         const code = JSON.stringify(outputFiles[0]?.text);
-        return { contents: `export function workerSource() { return ${code}; }` };
+        return {
+          contents: `export function workerSource() {
+            const url = JSON.stringify(import.meta.url);
+            return '"use strict";const ringwallProgramUrl=' + url + ";" + ${code};
+          }`,
+        };
       });
     },
   };

@@ -4,11 +4,12 @@ import { existsSync } from "node:fs";
 import { mkdtemp, readFile, rm } from "node:fs/promises";
 import { connect, type Socket } from "node:net";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { createInterface } from "node:readline";
 import { promisify } from "node:util";
 import { build } from "esbuild";
-import { EMBED_RELAY } from "../../../../scripts/release/bundles.ts";
+import { programPlugins } from "../../../../scripts/release/bundles.ts";
+import { ROOT } from "../../../support/plane/paths.ts";
 
 /** Each kernel version, with the Debian release that has it. */
 export const DEBIAN_KERNELS = [
@@ -17,7 +18,7 @@ export const DEBIAN_KERNELS = [
   ["6.12", "trixie"],
 ] as const;
 
-const KERNELS = join(import.meta.dirname, "../../../../node_modules/.cache/ringwall/kernels");
+const KERNELS = join(ROOT, "node_modules/.cache/ringwall/kernels");
 
 /** The clock counts instructions, so that slow emulation makes no program miss a deadline. */
 const INSTRUCTION_CLOCK = ["-icount", "shift=0"];
@@ -36,13 +37,13 @@ async function fetchOnce(script: string, release: string, folder: string): Promi
   return folder;
 }
 
-/** Bundles a program into one file, for a machine's payload. */
+/** Bundles a program for a machine's payload. The native modules that it needs go beside it. */
 export async function bundleProgram(source: string, outfile: string): Promise<void> {
   await build({
     entryPoints: [source],
     outfile,
     bundle: true,
-    plugins: [EMBED_RELAY],
+    plugins: programPlugins(ROOT, dirname(outfile)),
     platform: "node",
     format: "esm",
     banner: { js: "const require = process.getBuiltinModule;" },

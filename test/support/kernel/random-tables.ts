@@ -98,7 +98,7 @@ function normalize(element, isInterval: boolean): string {
 
 export async function listsLikeNft(nft: readonly string[], numRuns: number): Promise<void> {
   const property = fc.asyncProperty(tables, async ([family, parts]) => {
-    const table = `${family} random`;
+    const table = `${family} drawn`;
     const contents = parts.map((part, at) => part(`n${at}`));
     const script = `table ${table}\ndelete table ${table}\ntable ${table} {\nchain target { }\n${contents.join("\n")}\n}\n`;
     assert.equal((await runNft(nft, ["-f", "-"], script)).errorText, "");

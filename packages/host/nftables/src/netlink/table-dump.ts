@@ -82,7 +82,7 @@ export class TableDump {
 
   /** Returns the elements of a set. Empty if the set does not exist. */
   async readSet(name: string): Promise<readonly unknown[]> {
-    const sets = (await this.#dumpTable(MESSAGE.getSets)).map(attributesOf);
+    const sets = (await this.#dumpTable(MESSAGE.getSets)).map((each) => attributesOf(each));
     const set = sets.find((each) => readString(each[NAME]) === name);
     return set === undefined ? [] : this.#readElements(set);
   }

@@ -1,6 +1,6 @@
 /** Reading large tables with nft and over netlink, while another program changes nftables. Needs root. */
 import { inNetns, Netlab } from "@ringwall/devenv";
-import { TableDriver } from "@ringwall/nftables";
+import { runNft, TableDriver } from "@ringwall/nftables";
 import {
   FLOW_TABLES,
   fillFlowSet,
@@ -12,8 +12,6 @@ import { enforced } from "../support/kernel/policies.ts";
 import { report, reportMachine } from "./harness.ts";
 
 const LIMIT_S = 10;
-/** The agent does not use netlink if nft is behind a wrapper. */
-const COMMANDS = { nft: ["sh", "-c", 'exec nft "$@"', "sh"], netlink: ["nft"] };
 
 export async function bench(): Promise<void> {
   reportMachine("churn");
@@ -34,10 +32,13 @@ export async function bench(): Promise<void> {
     using _churn = perSecond === 0 ? undefined : await startChurn(netns, perSecond);
     for (const table of [...FLOW_TABLES.map(({ name }) => name), "ringwall"]) {
       for (const way of ways) {
-        const nft = inNetns(netns, ["timeout", `${LIMIT_S}`, ...COMMANDS[way]]);
+        const nft = inNetns(netns, ["nft"]);
         const startMs = performance.now();
-        const { lister } = new TableDriver({ table: `inet ${table}`, nft });
-        const outcome = await lister.listFull().then(
+        const listing =
+          way === "nft"
+            ? runNft(nft, ["-j", "-n", `list table inet ${table}`], "", LIMIT_S * 1000)
+            : new TableDriver({ table: `inet ${table}`, nft }).lister.listFull();
+        const outcome = await listing.then(
           () => "listed",
           () => "unfinished",
         );

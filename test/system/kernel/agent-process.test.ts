@@ -11,6 +11,7 @@ import { AgentProcess } from "../../support/kernel/agent-process.ts";
 import { type Call, expectOpen, expectSilent } from "../../support/kernel/calls.ts";
 import { Machine } from "../../support/kernel/machine.ts";
 import { enforced, policyOf } from "../../support/kernel/policies.ts";
+import { program } from "../../support/programs.ts";
 import { kernelSuite } from "./kernel-suite.ts";
 
 const NOBODY = 65_534;
@@ -252,6 +253,20 @@ kernelSuite("the agent process", () => {
     const { code, errors } = await start({ wrapper, args }).ended;
     expect(errors).toContain(hint);
     expect(code).toBe(1);
+  });
+
+  it("stops without netlink, and leaves the loaded rules alone", { tags: "core" }, async () => {
+    await server.enforce(policy());
+    await store(policyOf(OPEN, []));
+    const before = await server.nft("-as", "list", "ruleset");
+    // This copy has no native module beside it.
+    const main = join(directory, "agent.mjs");
+    await cp(program("agent"), main);
+    const { code, errors } = await start({ main }).ended;
+    expect(errors).toContain("netlink is required to enforce policies");
+    expect(code).toBe(1);
+    expect(await server.nft("-as", "list", "ruleset")).toBe(before);
+    await isEnforced();
   });
 
   async function script(name: string, body: string): Promise<string> {

@@ -1,6 +1,8 @@
 /** What a learner does about faults of its own parts and of the host. */
 import assert from "node:assert/strict";
+import { spawn } from "node:child_process";
 import { once } from "node:events";
+import { readFileSync } from "node:fs";
 import { Session } from "node:inspector";
 import { DNS_TABLE, learningChains, nameSetName, nameSets } from "@ringwall/domain-names";
 import { TableDriver } from "@ringwall/nftables";
@@ -115,7 +117,7 @@ export const SCENARIOS: Scenarios = {
 
   "works without IPv6, and beside a program that has its queue number": async (host) => {
     await sh("echo 1 > /proc/sys/net/ipv6/conf/all/disable_ipv6");
-    await PacketQueue.open(["nft"], {
+    await PacketQueue.open(undefined, {
       packet: () => assert.fail("the other program got a packet"),
       heartbeat: () => undefined,
     });
@@ -190,6 +192,29 @@ export const SCENARIOS: Scenarios = {
     assert((await new TableDriver({ table: TABLE }).check(table)).ok);
     process.kill(relayPid, "SIGCONT");
     await asking;
+  },
+
+  "releases the held answers when its process is killed": async (host) => {
+    const code = `const { LearnerHost } = await import("${import.meta.resolve("./learner-host.ts")}");
+      await new LearnerHost().load();
+      console.log("ready");
+      setInterval(() => {}, 1000);`;
+    const agent = spawn(process.execPath, ["--input-type=module", "-e", code], {
+      stdio: ["ignore", "pipe", "inherit"],
+    });
+    await once(agent.stdout, "data");
+    const readQueue = () =>
+      readFileSync("/proc/net/netfilter/nfnetlink_queue", "utf8").trim().split(/\s+/).map(Number);
+    const [, relayPid] = readQueue();
+    process.kill(relayPid, "SIGSTOP");
+    const asking = host.ask();
+    await until(() => readQueue()[2] > 0);
+    agent.kill("SIGKILL");
+    await once(agent, "exit");
+    process.kill(relayPid, "SIGCONT");
+    await asking;
+    await until(() => readQueue().length === 1);
+    await sh(`nft delete table ${DNS_TABLE}`);
   },
 
   "keeps its relay after SIGTERM, and replaces it after SIGKILL": (host) =>

@@ -156,6 +156,7 @@ export async function bootAgents(
         // Without a stored policy, fail now if the backend is unusable, instead of at the first
         // push. With one, the agent retries until it is installed.
         await backend.current();
+        await backend.validatorVersion?.();
       }
       await nats.attach(backend);
       await deps.inventory.add(config);

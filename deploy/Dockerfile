@@ -16,9 +16,9 @@ RUN cp LICENSE deploy/entrypoint.mjs deploy/health.sh dist && chmod -R a+rX dist
 FROM node:24-trixie-slim
 LABEL org.opencontainers.image.title="Ringwall" \
       org.opencontainers.image.licenses="Apache-2.0"
-RUN { command -v nft && command -v conntrack && command -v ip; } >/dev/null \
+RUN { command -v nft && command -v ss; } >/dev/null \
       || { apt-get update \
-        && apt-get install -y --no-install-recommends nftables conntrack iproute2 \
+        && apt-get install -y --no-install-recommends nftables iproute2 \
         && rm -rf /var/lib/apt/lists/*; }
 # Volumes inherit their owner from these folders.
 # The services do not run as root. The agent gets CAP_NET_ADMIN as an ambient capability or runs as root.

@@ -4,6 +4,7 @@ import { rmSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { bundledFiles, bundlePrograms, PROGRAMS } from "./release/bundles.ts";
+import { keepOnlyKoffiFor } from "./release/koffi.ts";
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
 const [only] = process.argv.slice(2);
@@ -12,6 +13,7 @@ const names = only === undefined ? PROGRAMS : [only];
 
 rmSync(out, { recursive: true, force: true });
 await bundlePrograms(root, out, names);
+if (only === undefined) keepOnlyKoffiFor(process.arch, out);
 for (const name of names) {
   const files = bundledFiles(out).filter((file) =>
     new RegExp(`^${name}(-[A-Z0-9]+)?\\.mjs$`).test(file),

@@ -41,8 +41,8 @@ function control({ folder, version, glibc }: HostTree): string {
     `Installed-Size: ${kibibytes}`,
     "Section: net",
     "Priority: optional",
+    // The agent and `ringwall doctor` list listening sockets with `ss`, from iproute2.
     `Depends: libc6 (>= ${glibc}), libstdc++6, iproute2, nftables (>= ${OLDEST_SUPPORTED.nft})`,
-    "Recommends: conntrack",
     `Description: ${SUMMARY}`,
     ...DESCRIPTION.map((line) => ` ${line}`),
     "",

@@ -12,6 +12,7 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { packDebian } from "./debian-package.ts";
 import { CONFIGURATION, HOME, type HostTree } from "./host-tree.ts";
+import { keepOnlyKoffiFor } from "./koffi.ts";
 import { copyNodeRuntime } from "./node-runtime.ts";
 import { packRpm } from "./rpm-package.ts";
 
@@ -38,7 +39,7 @@ const SYSTEM_FILES = [
 export interface HostPackageOptions {
   readonly root: string;
   readonly version: string;
-  /** The packed npm package; the host packages contain the same files. */
+  /** The packed npm package; the host packages contain its files, with one of koffi's binaries. */
   readonly npmPackage: string;
   /** Path of the nats-server to include. */
   readonly natsServer: string;
@@ -70,6 +71,7 @@ function buildTree(options: HostPackageOptions): HostTree {
   const home = join(folder, HOME);
   mkdirSync(home, { recursive: true });
   execFileSync("tar", ["-xzf", npmPackage, "-C", home, "--strip-components=1"]);
+  keepOnlyKoffiFor(process.arch, home);
   copyNodeRuntime(process.execPath, join(home, "node"), `${HOME}/node`);
   cpSync(join(root, "scripts/release/ringwall.sh"), join(home, "bin/ringwall"));
   cpSync(natsServer, join(home, "bin/nats-server"), { dereference: true });
@@ -77,7 +79,8 @@ function buildTree(options: HostPackageOptions): HostTree {
     join(home, "NOTICE"),
     "bin/nats-server is by the NATS Authors (https://github.com/nats-io/nats-server),\n" +
       "under the Apache License 2.0; see LICENSE. The licences of Node.js and of its\n" +
-      "libraries are in node/licenses.\n",
+      "libraries are in node/licenses. koffi-*.node is by Niels Martignène\n" +
+      "(https://koffi.dev/), under the MIT License; see koffi.LEGAL.txt.\n",
   );
   for (const [source, inTarball, onSystem] of SYSTEM_FILES) {
     cpSync(join(root, source), join(home, inTarball));
@@ -96,7 +99,7 @@ function buildTree(options: HostPackageOptions): HostTree {
 
 /** Returns the newest glibc symbol version that a bundled binary refers to, such as "2.28". */
 function neededGlibc(home: string): string {
-  const minors = globSync(join(home, "{bin,node/bin,node/lib}/*")).flatMap((file) =>
+  const minors = globSync(join(home, "{bin/*,node/bin/*,node/lib/*,*.node}")).flatMap((file) =>
     [...readFileSync(file, "latin1").matchAll(/\0GLIBC_2\.(\d+)/g)].map(([, minor]) =>
       Number(minor),
     ),

@@ -60,8 +60,6 @@ AutoReqProv: no
 Requires: glibc >= ${glibc}, libstdc++.so.6()(64bit)
 Requires: nftables
 Requires: iproute
-Recommends: conntrack-tools
-Recommends: perl-interpreter
 
 %description
 ${DESCRIPTION.join("\n")}

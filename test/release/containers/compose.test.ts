@@ -79,6 +79,14 @@ describe("the first start", () => {
     assert.match(await (await fetch(url.origin, { headers: { cookie } })).text(), /<title>/);
   });
 
+  it("the image has only the koffi binary for its processor, which its agents load", async () => {
+    const inAgent = (script: string) =>
+      workstation.run(`docker compose exec db-1 sh -c '${script}'`);
+    const binary = `/opt/ringwall/koffi-${process.arch}-glibc.node`;
+    assert.equal((await inAgent("ls /opt/ringwall/*.node")).trim(), binary);
+    await inAgent(`grep -sqF ${binary} /proc/[0-9]*/maps`);
+  });
+
   it("NATS and the console are published on loopback only", async () => {
     const addresses = (await plane.states()).flatMap(({ publishedOn }) => publishedOn);
     assert.deepEqual(addresses, ["127.0.0.1", "127.0.0.1"]);

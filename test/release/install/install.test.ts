@@ -88,17 +88,14 @@ describe.skipIf(missingPrerequisites().length > 0)("host packages under systemd"
   });
 
   it("the agent follows address and nftables events inside its hardened unit", async () => {
-    const cgroup = "/sys/fs/cgroup/system.slice/ringwall-agent.service/cgroup.procs";
-    const commands = `for pid in $(cat ${cgroup}); do tr '\\0' ' ' </proc/$pid/cmdline; echo; done`;
     await host.run("ip address add 10.98.0.2/32 dev lo");
     await server.waitFor("ringwall get workloads web-1 --json | grep -F 10.98.0.2");
-    await host.waitFor(`(${commands}) | grep 'network=[0-9]'`);
-    await host.waitFor(`(${commands}) | grep '^perl -e'`);
-    expect(await host.run("journalctl -u ringwall-agent")).not.toMatch(
-      /listing tables with nft|can't be listed/,
+    await host.run("ip address del 10.98.0.2/32 dev lo; nft delete table inet ringwall");
+    await host.waitFor("nft list table inet ringwall");
+    await site.expectEnforced();
+    await host.run(
+      `grep -F /opt/ringwall/koffi-${process.arch}-glibc.node /proc/$(${AGENT_PID})/maps`,
     );
-    expect(await host.run("journalctl -u ringwall-agent")).not.toContain("address events");
-    await host.run("ip address del 10.98.0.2/32 dev lo");
   });
 
   describe("rules by domain name and by interface", () => testDomainNames(() => site));
@@ -141,6 +138,17 @@ describe.skipIf(missingPrerequisites().length > 0)("host packages under systemd"
   it("the unit takes over state files that belong to root", async () => {
     await host.run("chown -R root /var/lib/ringwall/*; systemctl restart ringwall-agent");
     expect(await host.run("find /var/lib/ringwall/ -user root")).toBe("");
+  });
+
+  it("without koffi's binary the agent exits with an error, and the rules stay", async () => {
+    await host.run("systemctl stop ringwall-agent; mv /opt/ringwall/koffi-*.node .");
+    const run = await host.attempt(
+      "timeout 60 ringwall agent run --workload web-1 --backend nftables",
+    );
+    expect(run.output).toContain("netlink is not available");
+    expect([0, 124]).not.toContain(run.code);
+    await site.expectEnforced();
+    await host.run("mv koffi-*.node /opt/ringwall; systemctl start ringwall-agent");
   });
 
   it("both machines come back after a power cut, and the boot unit loads the policy", {

@@ -11,7 +11,6 @@ const PROGRAMS: Programs = {
   rpm: "rpmbuild",
   nftables: "nft",
   iproute2: "ip",
-  conntrack: "conntrack",
 };
 
 /** The further packages of the tests that manage several servers over SSH. */

@@ -26,6 +26,10 @@ export const TAR_COPY = `systemctl stop ringwall-nats
   tar -C /var/lib/ringwall-nats -cf ringwall.tar ./jetstream ./accounts
   systemctl start ringwall-nats`;
 
+/** Deletes two programs that a host does not need. */
+export const REMOVE_PERL_AND_CONNTRACK = `rm -f /usr/bin/perl* /usr/sbin/conntrack
+  if command -v perl conntrack; then exit 1; fi`;
+
 /** Returns the path of the release's file that matches a glob. */
 export function releaseFile(pattern: string): string {
   const [file] = globSync(join(RELEASE, pattern));
@@ -68,9 +72,10 @@ export class Site implements AsyncDisposable {
     return site;
   }
 
-  /** Installs the package on both machines, and starts the control plane. */
+  /** Installs the package on both machines, without Perl or conntrack, and starts the control plane. */
   async install(): Promise<void> {
-    await Promise.all([this.server, this.host].map((each) => each.run(documented("install=deb"))));
+    const script = `${documented("install=deb")}\n${REMOVE_PERL_AND_CONNTRACK}`;
+    await Promise.all([this.server, this.host].map((each) => each.run(script)));
     await this.server.run(documented("install=init"));
     await this.server.run(documented("install=start"));
   }

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { freePort } from "@ringwall/testkit";
 import { afterAll, beforeAll, describe, it } from "vitest";
 import { launchBrowser, NO_BROWSER } from "../../../support/browser/browser.ts";
+import { kernelObstacle } from "../../../support/kernel/obstacle.ts";
 import type { RunningDev, User } from "./user.ts";
 
 const PAGE_DEADLINE_MS = 120_000;
@@ -15,11 +16,22 @@ export interface Installed {
   readonly file: string;
 }
 
-/** Defines the tests of a new user's first minutes: `dev` converges, its hints work and the console opens. */
+/** Defines the tests of a new user's first minutes: `dev`, its hints, the console and `demo --kernel`. */
 export function defineFirstRunTests({ user, typed, file }: Installed): void {
   it("dev --exit-when-synced converges", async () => {
     const printed = user.run(`${typed} dev --exit-when-synced --port ${await freePort()}`);
     assert.match(printed, /every workload is SYNCED \(18\)/);
+  });
+
+  it("demo --kernel filters real packets as declared", ({ skip }) => {
+    const obstacle = kernelObstacle();
+    skip(obstacle !== undefined, obstacle);
+    const lines = user.run(`${typed} --json demo --kernel --once`).trim().split("\n");
+    const matrix = lines
+      .map((line) => JSON.parse(line))
+      .findLast(({ event }) => event === "matrix");
+    assert.deepEqual(matrix.mismatches, []);
+    assert.ok(matrix.passed > 0 && matrix.passed < matrix.tried, "some pass and some are dropped");
   });
 
   describe("while dev runs", () => {

@@ -1,10 +1,11 @@
-// Checks the release's sums, and the versions in its host packages and its bill of materials.
+// Checks the release's sums, its host packages and its bill of materials.
 import assert from "node:assert/strict";
-import { globSync, mkdtempSync, readFileSync } from "node:fs";
+import { globSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { it } from "vitest";
+import { it, onTestFinished } from "vitest";
 import { VERSION } from "../../../../scripts/versions.ts";
+import { ELF_MACHINES, readElfMachine } from "../elf.ts";
 import { RELEASE } from "../release.ts";
 import { run } from "../run-program.ts";
 
@@ -38,4 +39,38 @@ it("the bill of materials lists the packed nats-server and Node", () => {
       [packed],
     );
   }
+});
+
+it("the bill of materials lists koffi and its binaries", () => {
+  const bill: Bill = JSON.parse(readFileSync(join(RELEASE, "ringwall.cdx.json"), "utf8"));
+  assert.deepEqual(
+    bill.components.map(({ name }) => name).filter((name) => name.includes("koffi")),
+    ["@koromix/koffi-linux-arm64", "@koromix/koffi-linux-x64", "koffi"],
+  );
+});
+
+it.each([
+  ["*.deb", 'dpkg-deb --extract "$0" .'],
+  ["*.rpm", 'rpm2archive - <"$0" | tar -xz'],
+  ["*-linux-*.tar.gz", 'mkdir opt && tar -xzf "$0" -C opt'],
+])("%s has koffi's licence, and only the binary for its Node's processor", (pattern, unpack) => {
+  const root = mkdtempSync(join(tmpdir(), "ringwall-hosts-"));
+  onTestFinished(() => rmSync(root, { recursive: true }));
+  run("sh", ["-c", unpack, ...globSync(join(RELEASE, pattern))], root);
+  const home = join(root, "opt/ringwall");
+  const binary = `koffi-${process.arch}-glibc.node`;
+  assert.deepEqual(globSync("**/*.node", { cwd: home }), [binary]);
+  for (const file of [binary, "node/bin/node"])
+    assert.equal(readElfMachine(join(home, file)), ELF_MACHINES[process.arch]);
+  assert.match(readFileSync(join(home, "NOTICE"), "utf8"), /koffi\.LEGAL\.txt/);
+  assert.match(readFileSync(join(home, "koffi.LEGAL.txt"), "utf8"), /MIT License/);
+});
+
+it.each([
+  ["*.deb", 'dpkg-deb --field "$0" Depends Recommends'],
+  ["*.rpm", 'rpm --query --requires --recommends --package "$0"'],
+])("%s asks for neither Perl nor conntrack", (pattern, query) => {
+  const dependencies = run("sh", ["-c", query, ...globSync(join(RELEASE, pattern))], folder);
+  assert.match(dependencies, /nftables/);
+  assert.doesNotMatch(dependencies, /perl|conntrack/);
 });

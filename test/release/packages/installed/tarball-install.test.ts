@@ -5,7 +5,6 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { beforeAll, inject, it } from "vitest";
 import { VERSION } from "../../../../scripts/versions.ts";
-import { kernelObstacle } from "../../../support/kernel/obstacle.ts";
 import { ROOT } from "../../../support/plane/paths.ts";
 import { RELEASE } from "../release.ts";
 import { run } from "../run-program.ts";
@@ -28,15 +27,6 @@ defineFirstRunTests({ user, typed: "npx ringwall", file: user.localCommand });
 
 for (const [age, node] of Object.entries(nodes))
   it(`the end-to-end tests pass on the ${age} Node`, () => runEndToEnd(node));
-
-it("demo --kernel filters real packets as declared", ({ skip }) => {
-  const obstacle = kernelObstacle();
-  skip(obstacle !== undefined, obstacle);
-  const lines = user.run("npx ringwall --json demo --kernel --once").trim().split("\n");
-  const matrix = lines.map((line) => JSON.parse(line)).findLast(({ event }) => event === "matrix");
-  assert.deepEqual(matrix.mismatches, []);
-  assert.ok(matrix.passed > 0 && matrix.passed < matrix.tried, "some pass and some are dropped");
-});
 
 function runEndToEnd(node: string): void {
   const vitest = join(ROOT, "node_modules/vitest/vitest.mjs");

@@ -145,7 +145,7 @@ describe.skipIf(missingPrerequisites().length > 0)("host packages under systemd"
     const run = await host.attempt(
       "timeout 60 ringwall agent run --workload web-1 --backend nftables",
     );
-    expect(run.output).toContain("netlink is not available");
+    expect(run.output).toContain("the module for sockets cannot be loaded");
     expect([0, 124]).not.toContain(run.code);
     await site.expectEnforced();
     await host.run("mv koffi-*.node /opt/ringwall; systemctl start ringwall-agent");

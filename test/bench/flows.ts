@@ -51,7 +51,6 @@ export async function bench(): Promise<void> {
   await run("nft", TRACKED);
   const kernel = new KernelFlowTable({
     nft: inNetns(server.netns, ["nft"]),
-    conntrack: inNetns(server.netns, ["conntrack"]),
     localAddresses: () => server.addresses,
   });
   const [binary = "ip", ...args] = inNetns(caller.netns, [process.execPath, CALLER, "10.1.0.1"]);

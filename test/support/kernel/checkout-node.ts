@@ -40,7 +40,8 @@ export async function openNode(options: NodeOptions): Promise<CheckoutNode> {
   const shared = {
     directory,
     nft: inNetns(netns, options.nft ?? ["nft"]),
-    conntrack: inNetns(netns, ["conntrack"]),
+    // An older checkout runs the program, which must not see this machine's connections.
+    ...("Conntrack" in agent ? {} : ({ conntrack: inNetns(netns, ["conntrack"]) } as object)),
     ip: inNetns(netns, ["ip"]),
   };
   const kind = { hasGuests: true, isNode: true, logPerSecond: 0 };

@@ -146,7 +146,6 @@ export class GuestLab implements AsyncDisposable {
     const backend = new NftablesGuestBackend({
       directory: this.directory,
       nft: inNetns(netns, ["nft"]),
-      conntrack: inNetns(netns, ["conntrack"]),
       ip: inNetns(netns, ["ip"]),
       logPerSecond: 0,
       readHostFile: (path) => runIn(netns, ["cat", path]).catch(() => undefined),

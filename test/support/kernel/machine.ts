@@ -40,7 +40,6 @@ export class Machine extends Namespace implements AsyncDisposable {
       directory,
       compile: {},
       nft: inNetns(host.netns, [...(options.launcher ?? []), "nft"]),
-      conntrack: inNetns(host.netns, ["conntrack"]),
       localAddresses: () => options.addresses.map((address) => address.split("/")[0] ?? ""),
       ...options.backend,
     });

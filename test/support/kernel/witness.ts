@@ -67,7 +67,6 @@ export class Witness implements AgentTransport, AsyncDisposable {
       alwaysAccept,
       stateDir: directory,
       nft: inNetns(host.netns, ["nft"]),
-      conntrack: inNetns(host.netns, ["conntrack"]),
       localAddresses: () => host.addresses,
       readProc: (path) => {
         const [ip = "ip", ...args] = inNetns(host.netns, ["cat", path]);

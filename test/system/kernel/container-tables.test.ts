@@ -59,7 +59,6 @@ kernelSuite("the tables of a host with containers", () => {
     backend = new NftablesGuestBackend({
       directory: join(host.directory, state),
       nft: inNetns(host.host.netns, ["nft"]),
-      conntrack: inNetns(host.host.netns, ["conntrack"]),
       readHostFile: (path) =>
         path.startsWith("/etc/")
           ? Promise.resolve(undefined)

@@ -1,12 +1,11 @@
-/** Connections that a quarantine has cut, when the agent has lost a policy or cannot run conntrack. */
-import { rm, writeFile } from "node:fs/promises";
-import { join } from "node:path";
+import { systemClock } from "@ringwall/actor";
 import { TableEnforcer } from "@ringwall/agent";
-import { inNetns } from "@ringwall/devenv";
 import type { Canonical } from "@ringwall/rendered";
+import { eventually } from "@ringwall/testkit";
 import { EnforcementMode, type WorkloadPolicy } from "@ringwall/wire";
-import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
+import { afterAll, afterEach, beforeAll, expect, it, onTestFinished } from "vitest";
 import { createStandIn } from "../../../packages/host/guest-tables/src/guest-body.ts";
+import { FaultyConntrack } from "../../support/kernel/deferred-work.ts";
 import { ADDRESSES, GuestLab, guestBody, tableOf } from "../../support/kernel/guest-lab.ts";
 import { OpenConnections } from "../../support/kernel/open-connections.ts";
 import { EVERYBODY, withOrdered } from "../../support/kernel/ordered-policies.ts";
@@ -52,13 +51,13 @@ kernelSuite("a quarantined guest's open connections", () => {
     expect(await links.unexpected([], cut)).toEqual([]);
   });
 
-  it("degrade the guest if a release cannot end them, and end at the next check", {
+  it("degrade the guest if a release cannot end them, and end at a retry", {
     tags: "core",
   }, async () => {
-    const broken = join(lab.directory, "broken");
-    const wrapper = ["sh", "-c", `test ! -e ${broken} && exec conntrack "$@"`, "sh"];
-    const backend = lab.backend({ conntrack: inNetns(lab.netns("node"), wrapper) });
-    const enforcer = new TableEnforcer({ backend, source: "registry" });
+    const conntrack = new FaultyConntrack(lab.netns("node"));
+    const backend = lab.backend({ conntrack });
+    const enforcer = new TableEnforcer({ backend, source: "registry", clock: systemClock });
+    onTestFinished(() => enforcer.stop());
     const apply = (policy: Canonical<WorkloadPolicy>) => {
       const body = guestBody(policy);
       const guest = { workload: GUEST, instance: "", addresses: ADDRESSES[GUEST], body };
@@ -67,14 +66,17 @@ kernelSuite("a quarantined guest's open connections", () => {
     await apply(OPEN);
     const cut = await connect();
     await apply(quarantined(OPEN, GUEST));
-    await writeFile(broken, "");
+    conntrack.isBroken = true;
     await apply(SHUT);
     expect(enforcer.status().problem).toContain("denied connections may resume");
     await enforcer.check();
     expect(enforcer.status().problem).toContain("denied connections may resume");
-    await rm(broken);
-    await enforcer.check();
-    expect(enforcer.status().problem).toBe("");
+    conntrack.isBroken = false;
+    await eventually(
+      "the problem ends",
+      () => enforcer.status().problem,
+      (problem) => problem === "",
+    );
     expect(await links.unexpected([], cut, ["from"])).toEqual([]);
   });
 });

@@ -94,7 +94,6 @@ kernelSuite("flows of guests", () => {
       workload: "node",
       stateDir: directory,
       nft: inNetns(node.host.netns, ["nft"]),
-      conntrack: inNetns(node.host.netns, ["conntrack"]),
       localAddresses: () => ["10.30.0.1/32"],
     });
     const read = source.kernel.read.bind(source.kernel);
@@ -156,7 +155,6 @@ kernelSuite("flows of guests", () => {
     backend = new NftablesGuestBackend({
       directory,
       nft: inNode("nft"),
-      conntrack: inNode("conntrack"),
       ip: inNode("ip"),
       readHostFile: (path) => runIn(node, ["cat", path]).catch(() => undefined),
     });

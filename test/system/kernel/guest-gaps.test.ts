@@ -61,7 +61,6 @@ kernelSuite("the gaps of guests", () => {
     const backend = new NftablesGuestBackend({
       directory: host.directory,
       nft: inNetns(host.host.netns, ["nft"]),
-      conntrack: inNetns(host.host.netns, ["conntrack"]),
       readHostFile: async (path) =>
         path in files ? files[path] : host.sh(`cat ${path}`).catch(() => undefined),
     });

@@ -4,6 +4,11 @@ import { EnforcementMode } from "@ringwall/wire";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { MAIN } from "../../support/cli/command.ts";
 import {
+  CONNTRACK_FAULT,
+  FaultyConntrack,
+  retryDeferred,
+} from "../../support/kernel/deferred-work.ts";
+import {
   ADDRESSES,
   BRIDGE,
   GUESTS,
@@ -225,11 +230,16 @@ kernelSuite("the table of guests", () => {
   });
 
   it("reports a reused address whose connections cannot be deleted", async () => {
-    const limited = lab.backend({ conntrack: ["/nonexistent/conntrack"] });
+    const conntrack = new FaultyConntrack(lab.netns("node"));
+    conntrack.isBroken = true;
+    const limited = lab.backend({ conntrack });
     for (const guests of [{ routed1: PUBLIC }, {}, { routed1: ISOLATED }]) {
       await limited.install(tableOf(guests));
     }
-    expect(await limited.findBypass()).toMatch(/former holder.*install conntrack/);
+    expect(await limited.findBypass()).toContain(`former holder or policy: ${CONNTRACK_FAULT}`);
+    conntrack.isBroken = false;
+    await retryDeferred(limited);
+    expect(await limited.findBypass()).toBe("");
     backend = lab.backend();
   });
 

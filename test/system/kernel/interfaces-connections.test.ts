@@ -56,7 +56,6 @@ kernelSuite("open connections that need an interface", () => {
       directory: lab.directory,
       compile: { logPerSecond: 0, alwaysAccept: parseAlwaysAccept("tcp/22,udp/22") },
       nft: inNetns(lab.netns("node"), ["nft"]),
-      conntrack: inNetns(lab.netns("node"), ["conntrack"]),
       localAddresses: () => ADDRESSES.node,
       listening: async () => new Set([80]),
       cutEstablished,

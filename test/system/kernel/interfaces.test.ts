@@ -51,7 +51,6 @@ kernelSuite("rules with interfaces", () => {
       directory: lab.directory,
       compile: { logPerSecond: 0, hasGuests: true },
       nft: inNetns(lab.netns("node"), ["nft"]),
-      conntrack: inNetns(lab.netns("node"), ["conntrack"]),
       localAddresses: () => ADDRESSES.node,
       listening: async () => new Set([80]),
       cutEstablished,

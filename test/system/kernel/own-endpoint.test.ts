@@ -1,6 +1,7 @@
 import { join } from "node:path";
 import { NftablesBackend, type NftablesGuestBackend } from "@ringwall/agent";
 import { inNetns, Peer } from "@ringwall/devenv";
+import { Conntrack } from "@ringwall/nftables";
 import type { Canonical } from "@ringwall/rendered";
 import type { WorkloadPolicy } from "@ringwall/wire";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
@@ -61,7 +62,6 @@ kernelSuite("routed calls that pick the caller's own host", () => {
         directory: join(lab.directory, "host"),
         compile: { hasGuests: true, logPerSecond: 0 },
         nft: inNetns(lab.netns("node"), ["nft"]),
-        conntrack: inNetns(lab.netns("node"), ["conntrack"]),
         localAddresses: () => [...ADDRESSES.node, "10.244.1.1"],
         listening: async () => new Set([PORTS.served, INNER.redirected]),
         ownAddresses: () => own,
@@ -223,7 +223,7 @@ kernelSuite("routed calls that pick the caller's own host", () => {
       directory: join(lab.directory, "unprivileged"),
       compile: {},
       nft: ["unshare", "--map-root-user", "--net", "nft"],
-      conntrack: inNetns(lab.netns("node"), ["conntrack"]),
+      conntrack: new Conntrack(inNetns(lab.netns("node"), ["nft"])),
       ownAddresses: () => ADDRESSES.node,
     });
     onTestFinished(() => backend.close());

@@ -1,5 +1,3 @@
-/** What a quarantine does to open connections and to forwarded traffic. Only `node` has rules. */
-import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import {
   NftablesBackend,
@@ -11,6 +9,11 @@ import { inNetns } from "@ringwall/devenv";
 import { bodyRules, type Canonical, canonical, withRules } from "@ringwall/rendered";
 import { EnforcementMode, ProblemKind, type WorkloadPolicy } from "@ringwall/wire";
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from "vitest";
+import {
+  CONNTRACK_FAULT,
+  FaultyConntrack,
+  retryDeferred,
+} from "../../support/kernel/deferred-work.ts";
 import {
   ADDRESSES,
   GUESTS,
@@ -90,7 +93,6 @@ kernelSuite("open connections under a quarantine", () => {
       directory: lab.directory,
       compile: COMPILE,
       nft: inNetns(lab.netns("node"), ["nft"]),
-      conntrack: inNetns(lab.netns("node"), ["conntrack"]),
       localAddresses: () => ADDRESSES.node,
       warn,
       ...options,
@@ -310,20 +312,20 @@ kernelSuite("open connections under a quarantine", () => {
     expect(await links.unexpected(kept)).toEqual([]);
   });
 
-  it("takes the release on a host without conntrack, and ends the connections once it can", async () => {
-    const conntrack = join(lab.directory, "late-conntrack");
+  it("takes the release while conntrack fails, and ends the connections once it can", async () => {
+    const conntrack = new FaultyConntrack(lab.netns("node"));
+    conntrack.isBroken = true;
     const problem = () => host.problems.get(ProblemKind.CONNECTIONS_NOT_ENDED);
-    startAgent({ conntrack: [conntrack] });
+    startAgent({ conntrack });
     await enforce(OPEN);
     const denied = await links.open({ from: "far", to: "node", only: "tcp" });
     await enforce(denying(OPEN, "far"));
     await enforce(TIGHT);
-    expect(problem()).toMatch(/may resume.*install conntrack/);
+    expect(problem()).toContain(`may resume after the quarantine: ${CONNTRACK_FAULT}`);
     expect(warnings.splice(0)).toEqual([problem()]);
     expect(await links.unexpected(denied)).toEqual([]);
-    const command = inNetns(lab.netns("node"), ["conntrack"]).join(" ");
-    await writeFile(conntrack, `#!/bin/sh\nexec ${command} "$@"\n`, { mode: 0o755 });
-    await host.repairDrift(TIGHT);
+    conntrack.isBroken = false;
+    await retryDeferred(host);
     expect(problem()).toBeUndefined();
     expect(await links.unexpected([], denied, ["from"])).toEqual([]);
   });

@@ -4,6 +4,11 @@ import { inNetns } from "@ringwall/devenv";
 import type { Canonical } from "@ringwall/rendered";
 import { ProblemKind, type WorkloadPolicy } from "@ringwall/wire";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
+import {
+  CONNTRACK_FAULT,
+  FaultyConntrack,
+  retryDeferred,
+} from "../../support/kernel/deferred-work.ts";
 import { ADDRESSES, GuestLab, type Name, tableOf } from "../../support/kernel/guest-lab.ts";
 import { EVERYBODY, withOrdered } from "../../support/kernel/ordered-policies.ts";
 import { admitting, enforced, type RouteText } from "../../support/kernel/policies.ts";
@@ -80,7 +85,6 @@ kernelSuite("resets", () => {
       directory: lab.directory,
       compile: {},
       nft: inNetns(netns, ["nft"]),
-      conntrack: inNetns(netns, ["conntrack"]),
       localAddresses: () => ADDRESSES.node,
       listening: () => Promise.resolve(new Set([OWN])),
       warn,
@@ -248,13 +252,13 @@ kernelSuite("resets", () => {
       expect(warnings).toEqual([
         expect.stringContaining("no answer from the socket at 10.244.0.11"),
       ]);
-      expect(guests.routeProblem).toBeUndefined();
-      await guests.repairDrift();
+      expect(guests.routeProblem).toBe(warnings[0]);
+      await retryDeferred(guests);
       expect(guests.routeProblem).toBe(warnings[0]);
       await links.send(id, "client");
       await links.expect([id], { client: "open reset", server: "open" });
       await lab.nft("routed1", "flush ruleset");
-      await guests.repairDrift();
+      await retryDeferred(guests);
       expect(guests.routeProblem).toBeUndefined();
     });
   });
@@ -277,19 +281,17 @@ kernelSuite("resets", () => {
   });
 
   it("are reported while they fail on a host, and catch up", async () => {
-    const flag = `${lab.directory}/no-perl`;
-    const launcher = ["sh", "-c", `[ "$1" = perl -a -e ${flag} ] && exit 1; exec "$@"`, "sh"];
-    const backend = startHost({ nft: inNetns(lab.netns("node"), [...launcher, "nft"]) });
+    const flag = `${lab.directory}/no-resets`;
+    const refuse = `[ -e ${flag} ] && [ "$*" = "-f -" ] && exit 1; exec nft "$@"`;
+    const backend = startHost({ nft: inNetns(lab.netns("node"), ["sh", "-c", refuse, "nft"]) });
     await enforce(calling(route([OLD])));
     const id = await links.open("node", DB[0], SQL);
     await lab.sh("node", `touch ${flag}`);
-    const policy = calling(route([NEW]));
-    await enforce(policy);
-    expect(warnings).toEqual([expect.stringContaining("cannot send probes")]);
-    await backend.repairDrift(policy);
+    await enforce(calling(route([NEW])));
+    expect(warnings).toEqual([expect.stringContaining("open connections cannot be reset")]);
     expect(backend.problems.get(ProblemKind.CONNECTIONS_NOT_RESET)).toBe(warnings[0]);
     await lab.sh("node", `rm ${flag}`);
-    await backend.repairDrift(policy);
+    await retryDeferred(backend);
     await links.expect([id], RESET);
     expect(backend.problems.get(ProblemKind.CONNECTIONS_NOT_RESET)).toBeUndefined();
   });
@@ -314,6 +316,21 @@ kernelSuite("resets", () => {
       await enforce(allowing());
       await links.expect(own, { client: "open reset", server: "open data reset" });
       expect(warnings).toEqual([]);
+    });
+
+    it("are reported while conntrack fails, and catch up", async () => {
+      const conntrack = new FaultyConntrack(lab.netns("node"));
+      const backend = startHost({ cutEstablished: true, conntrack });
+      const problem = () => backend.problems.get(ProblemKind.CONNECTIONS_NOT_ENDED);
+      await enforce(allowing(OWN));
+      const ids = await openAll("far", ADDRESSES.node, OWN);
+      conntrack.isBroken = true;
+      await enforce(allowing());
+      expect(problem()).toContain(CONNTRACK_FAULT);
+      conntrack.isBroken = false;
+      await retryDeferred(backend);
+      expect(problem()).toBeUndefined();
+      await links.expect(ids, RESET);
     });
 
     it("let no data through while the server cannot be told, and answer no new connection", {

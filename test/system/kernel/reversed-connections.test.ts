@@ -112,7 +112,6 @@ kernelSuite("connections that conntrack has reversed", () => {
         logPerSecond: 0,
       },
       nft: inNetns(lab.netns("node"), ["nft"]),
-      conntrack: inNetns(lab.netns("node"), ["conntrack"]),
       localAddresses: () => ADDRESSES.node,
     });
     guests = lab.backend();

@@ -66,12 +66,13 @@ export {
   agentExemptions,
   type Casualty,
   type Connection,
+  Conntrack,
   formatAlwaysAccept,
   KernelSupport,
-  listFlows,
+  L4,
+  listConnections,
   parseAlwaysAccept,
   parseAlwaysSend,
-  readConnections,
 } from "@ringwall/nftables";
 export { readAdmittedProjects } from "@ringwall/rendered";
 export { type ApplyOutcome, type ApplyRequest, applyPolicy } from "./apply.ts";

@@ -1,4 +1,4 @@
-import type { DriftReport } from "@ringwall/host-table";
+import type { DeferredOperation, DriftReport } from "@ringwall/host-table";
 import type { DriftFindings } from "@ringwall/nftables";
 import { type TableListener, toNftComment } from "@ringwall/nftables";
 import type { BodyDigest, ContainerNetwork, PublishedPort, SourceDrops } from "@ringwall/wire";
@@ -67,6 +67,8 @@ export function holderOf({ workload, instance }: Omit<GuestBinding, "rules">): s
  * AgentError `backend-unavailable`.
  */
 export interface GuestBackend {
+  /** The work that can be left after any call. The list never changes. */
+  readonly deferred?: readonly DeferredOperation[];
   /**
    * Brings the kernel to `table`, incrementally if this backend installed the current rules.
    * Returns the bodies that the host refused, with its error output. If there are any, the previous

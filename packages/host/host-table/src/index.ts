@@ -8,6 +8,7 @@ export type {
   WouldDropReading,
 } from "./backend/backend.ts";
 export { BACKENDS, type BackendDeps, createBackend } from "./backend/create-backend.ts";
+export { type DeferredOperation, deferredOperation } from "./backend/deferred-operation.ts";
 export { FileBackend, type FileBackendOptions, SCRIPT_FILE } from "./backend/file-backend.ts";
 export { readNamesFile, updateHostsFile } from "./backend/hosts-block.ts";
 export { NAMES_FILE } from "./backend/names-publisher.ts";

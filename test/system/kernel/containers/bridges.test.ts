@@ -185,7 +185,6 @@ kernelSuite("the bridges of a container engine", () => {
     backend = new NftablesGuestBackend({
       directory,
       nft: inNetns(netnsOf("hv"), ["nft"]),
-      conntrack: inNetns(netnsOf("hv"), ["conntrack"]),
       readHostFile: (path) => sh("hv", `cat ${path}`).catch(() => undefined),
       alwaysAccept: parseAlwaysAccept(`udp/${RESCUE_PORT}`),
       natsPorts: () => [4222],

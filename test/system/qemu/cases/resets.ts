@@ -1,8 +1,7 @@
 /** The table of resets, step by step as the agent drives it. The machine has no Node. */
-import { readOpenTcpEntry } from "@ringwall/nftables";
+import type { Tuple } from "@ringwall/nftables";
 import { eventually } from "@ringwall/testkit";
 import { beforeAll, expect, it } from "vitest";
-import { PROBE_PROGRAM } from "../../../../packages/host/host-table/src/resets/probes.ts";
 import {
   FIRST_PROBE_PORT,
   RESET_KINDS,
@@ -26,6 +25,32 @@ const TRANSLATIONS = `table inet translations {
     tcp dport 8080 dnat ip6 to [${ADDRESSES.bridged1[1]}]:80
   }
 }`;
+
+/**
+ * Does what `sendSyn` does, for each line `4 PORT` or `6 PORT`. The numbers are AF_INET, AF_INET6, SOCK_STREAM
+ * with SOCK_NONBLOCK, SOL_SOCKET, SO_PRIORITY and EINPROGRESS.
+ */
+const PROBE_PROGRAM = String.raw`
+  while (<STDIN>) {
+    my ($version, $port) = split;
+    my $address = $version == 4 ? pack("S n C4 x8", 2, $port, 127, 0, 0, 1) : pack("S n x19 C x4", 10, $port, 1);
+    socket(my $socket, unpack("S", $address), 2049, 0) or die "$!\n";
+    setsockopt($socket, 1, 12, 0 + $ARGV[0]) or die "$!\n";
+    connect($socket, $address) or $! == 115 or die "$!\n";
+  }`;
+
+/** Returns the original and the reply tuple in a line of `conntrack -L`. */
+function readTuples(line: string): Tuple[] {
+  return Array.from(
+    line.matchAll(/src=(\S+) dst=(\S+) sport=(\d+) dport=(\d+)/g),
+    ([, source = "", destination = "", from, to]) => ({
+      source,
+      sourcePort: Number(from),
+      destination,
+      destinationPort: Number(to),
+    }),
+  );
+}
 
 export function resetCases(machines: () => Machines): void {
   let links: WatchedConnections;
@@ -51,10 +76,11 @@ export function resetCases(machines: () => Machines): void {
     for (const address of addresses) ids.push(await links.open(from, address, port));
     const isClient = kind.nearEnd === "client";
     const listings = ["ipv4", "ipv6"].map(
-      (family) => `conntrack -L -f ${family} -p tcp ${isClient ? "--dst-nat" : ""}`,
+      (family) =>
+        `conntrack -L -f ${family} -p tcp --state ESTABLISHED ${isClient ? "--dst-nat" : ""}`,
     );
     const endings = (await lab.sh("node", ...listings)).split("\n").flatMap((line) => {
-      const { original, reply } = readOpenTcpEntry(line) ?? {};
+      const [original, reply] = readTuples(line);
       if (!original || !reply) return [];
       return isClient ? { near: original, far: reply } : { near: reply, far: original };
     });

@@ -21,7 +21,7 @@ export interface TableEnforcerOptions {
   readonly needsContainers?: boolean;
   /** True if the boot rules leave the guest networks open. Default: false. */
   readonly bootsOpenNetworks?: boolean;
-  /** Limits the waits for policies that the store has lost, and for those of new pods. */
+  /** Times the retries of deferred operations, and the waits for lost policies and for those of new pods. */
   readonly clock?: Pick<Clock, "after">;
   readonly log?: AgentLog;
   readonly countDrops?: CountDrops;

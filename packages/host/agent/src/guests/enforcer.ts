@@ -3,6 +3,7 @@ import type { BoundGuests } from "@ringwall/flow-recorder";
 import { bootTableOf } from "@ringwall/guest-tables";
 import type { BodyDigest, WorkloadPolicy } from "@ringwall/wire";
 import type { HostFault } from "../host-fault.ts";
+import { RetryScheduler } from "../runtime/retry-scheduler.ts";
 import type { Bindings, ContainerPlan, LocalGuest } from "./bindings.ts";
 import type { TableEnforcerOptions } from "./enforcer-options.ts";
 import { ForeignNetworks } from "./foreign-networks.ts";
@@ -27,7 +28,8 @@ const NONE: readonly string[] = [];
 const NO_REFUSALS: ReadonlyMap<BodyDigest, string> = new Map();
 
 /**
- * Keeps a host's guest table current. The session's `ApplyQueue` decides when to check and retry.
+ * Keeps a host's guest table current. The session's `ApplyQueue` decides when to check, and when to
+ * repeat an install. `#retries` repeats the backend's deferred operations.
  *
  * The table is built from two inputs, which change independently. `#list` has the guests' policies,
  * and comes from the session through `apply`. `#source` says where the guests' addresses come from:
@@ -58,6 +60,7 @@ export class TableEnforcer implements GuestEnforcer {
   readonly #gaps: GuestGapMonitor;
   readonly #openPods: OpenPods | undefined;
   readonly #nodeRoutes: NodeRoutes;
+  readonly #retries: RetryScheduler | undefined;
   #source: GuestSource;
   #list: GuestList | undefined;
   #isStale = false;
@@ -80,6 +83,9 @@ export class TableEnforcer implements GuestEnforcer {
     const changed = () => this.#reviewOpenPods();
     this.#openPods = followsDecision ? new OpenPods({ clock, found, changed }) : undefined;
     this.#nodeRoutes = new NodeRoutes({ clock, changed: () => this.#rebuild() });
+    const operations = options.backend.deferred ?? [];
+    this.#retries =
+      clock && new RetryScheduler({ clock, operations, run: (retry) => this.#retry(retry) });
     this.#binder = new GuestBinder(options, this.#foreign, this.#openPods);
     this.#wait = new StartupWait(found);
     this.#cancelTimer = options.clock?.after(LOST_POLICIES_WAIT_MS, () => this.#stopWaiting());
@@ -270,6 +276,7 @@ export class TableEnforcer implements GuestEnforcer {
     this.#cancelTimer?.();
     this.#openPods?.stop();
     this.#nodeRoutes.stop();
+    this.#retries?.stop();
     return this.settled();
   }
 
@@ -396,6 +403,18 @@ export class TableEnforcer implements GuestEnforcer {
     }
   }
 
+  #retry(retry: () => Promise<void>): Promise<void> {
+    return this.#mutex.run(async () => {
+      try {
+        await retry();
+        await this.#gaps.follow(undefined);
+      } catch (thrown) {
+        this.#needsCheck?.(AgentError.from(thrown, "backend-unavailable").message);
+      }
+      this.#publish();
+    });
+  }
+
   #fail(thrown: unknown): AgentError {
     const error = AgentError.from(thrown, "backend-unavailable");
     this.#problems.backend = `cannot install the guests' rules: ${error.message}`;
@@ -408,6 +427,7 @@ export class TableEnforcer implements GuestEnforcer {
   }
 
   #publish(): void {
+    this.#retries?.review();
     if (this.#list === undefined) return;
     const unbound = this.#binder.installed?.unbound ?? [...this.#list.guests.keys()].sort();
     const isListed = this.#options.listsStopped && this.#waitingReason() === "";

@@ -27,6 +27,7 @@ import { AgentSession } from "../session/session.ts";
 import type { AgentDeps } from "./agent-deps.ts";
 import { coalesce } from "./coalesce.ts";
 import { GuestDriver, type GuestLink, type HostedGuests } from "./guest-driver.ts";
+import { RetryScheduler } from "./retry-scheduler.ts";
 import { TableWatchdog } from "./table-watchdog.ts";
 import type { AgentTransport } from "./transport.ts";
 
@@ -41,6 +42,7 @@ export class AgentDriver {
   readonly #hostMutex = new Semaphore(1);
   readonly #requestCheck = coalesce<void>(() => this.#checkDrift());
   readonly #watchdog: TableWatchdog;
+  readonly #retries: RetryScheduler;
   #transport: AgentTransport | undefined;
   #unsubscribe: (() => void) | undefined;
   #unwatch: (() => void) | undefined;
@@ -57,6 +59,12 @@ export class AgentDriver {
       clock: deps.clock,
       report: (cause) => this.reportProblem(ProblemKind.RULES_NOT_VERIFIED, cause),
       requestCheck: () => this.#checkNow(),
+    });
+    this.#retries = new RetryScheduler({
+      clock: deps.clock,
+      operations: deps.backend.deferred ?? [],
+      run: (retry) =>
+        this.#runOnBackend(() => retry().finally(() => this.#reportBackendProblems())),
     });
   }
 
@@ -204,6 +212,7 @@ export class AgentDriver {
     this.#unsubscribe?.();
     this.#unwatch?.();
     this.#watchdog.stop();
+    this.#retries.stop();
     for (const cancel of this.#timers.values()) cancel();
     this.#timers.clear();
     // Wait for any apply in progress, so that the kernel and the disk agree.
@@ -259,6 +268,7 @@ export class AgentDriver {
   #reportBackendProblems(): void {
     const causes = this.#deps.backend.problems;
     if (causes !== undefined) this.#step({ kind: "problems", causes });
+    this.#retries.review();
   }
 
   #reportRefused(): void {
@@ -379,6 +389,7 @@ export class AgentDriver {
       },
       (detail) => {
         this.#watchdog.onFailure(detail);
+        this.#retries.review();
         this.#step({ kind: "drift-failed", detail });
       },
     );

@@ -21,8 +21,6 @@ export interface ApplyTarget {
     readonly isBehind: boolean;
   };
   readonly hasRefused: boolean;
-  /** True while a part of the installed policy has failed. A drift check tries that part again. */
-  readonly isIncomplete?: boolean;
   /** Starts an update, which ends in `finish`. Without a push, applies the latest policy again. */
   begin(push: Down | undefined): void;
   /** Starts a drift check, which ends in `onChecked`. Returns false if none is possible now. */
@@ -147,7 +145,7 @@ export class ApplyQueue {
     const wasRetry = this.#isRetrying;
     const hasRecovered = wasRetry && !installer.isBehind;
     this.#isRetrying = false;
-    if (installer.isBehind || this.#target.isIncomplete) this.#backOff(fault, wasRetry);
+    if (installer.isBehind) this.#backOff(fault, wasRetry);
     else this.#failures = 0;
     this.#next();
     if (!hasRecovered) return;
@@ -181,7 +179,6 @@ export class ApplyQueue {
     }
     if (error !== undefined) this.#backOff({ part: "kernel", detail: error }, true);
     else if (this.#target.installer.isBehind) this.#retry();
-    else if (this.#target.isIncomplete) this.#backOff(undefined, true);
     else this.#failures = 0;
     if (repaired > 0 || error !== undefined) link.scheduleEarlyHeartbeat();
   }

@@ -1,5 +1,5 @@
 import type { CounterReading } from "@ringwall/host-table";
-import { AckStatus, type Down, EnforcementMode, leavesPolicyIncomplete } from "@ringwall/wire";
+import { AckStatus, type Down, EnforcementMode } from "@ringwall/wire";
 import type { ApplyOutcome } from "../apply.ts";
 import type { BootState } from "../boot.ts";
 import { ApplyQueue, type ApplyTarget } from "./apply-queue.ts";
@@ -44,10 +44,6 @@ export class HostMember implements ApplyTarget {
 
   get hasRefused(): boolean {
     return this.installer.refused.length > 0;
-  }
-
-  get isIncomplete(): boolean {
-    return this.#problems.ofHost.some(({ kind }) => leavesPolicyIncomplete(kind));
   }
 
   /** Returns the host's claim for a Hello that is about to be sent. */

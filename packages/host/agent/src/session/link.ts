@@ -208,11 +208,16 @@ export class Link {
     }
     // Any sent message proves liveness, so it postpones the heartbeat.
     const dueMs = this.#isHeartbeatUrgent ? 0 : phase.saidMs + phase.intervalMs - nowMs;
-    if (dueMs <= 0) {
-      this.#isHeartbeatUrgent = false;
-      this.send(() => this.#listener.heartbeat(phase));
-    }
+    if (dueMs <= 0) this.sendHeartbeat();
     this.setTimer(TIMERS.heartbeat, dueMs <= 0 ? phase.intervalMs : Math.ceil(dueMs));
+  }
+
+  /** Sends a heartbeat now, if a session is open. */
+  sendHeartbeat(): void {
+    const phase = this.#phase;
+    if (phase.kind !== "open") return;
+    this.#isHeartbeatUrgent = false;
+    this.send(() => this.#listener.heartbeat(phase));
   }
 
   /** Schedules an early heartbeat to report changes on the host. Changes in a burst share one. */

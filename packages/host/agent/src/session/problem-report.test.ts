@@ -13,7 +13,7 @@ import {
 import { expect, it } from "vitest";
 import { body, wholePush } from "../guests/testing/pushes.ts";
 import { GuestBench } from "../runtime/testing/guest-bench.ts";
-import { REPAIR_REPORT_DELAY_MS, RETRY_MS } from "./contract.ts";
+import { REPAIR_REPORT_DELAY_MS } from "./contract.ts";
 import { opened } from "./testing/session-bench.ts";
 
 const RULE = {
@@ -89,12 +89,15 @@ it("a problem is in the acknowledgement, the next Hello and heartbeats, until it
   expect(heartbeat()).toMatchObject({ case: "heartbeat", value: { problems: [] } });
 });
 
-it("a quarantine's failed part is retried after a second, and then less often", () => {
+it("the start and the end of a problem are each reported at once, and only once", () => {
   const bench = opened();
-  bench.snapshot(NAMED);
-  bench.step({ kind: "problems", causes: new Map([[BRIDGES.kind, BRIDGES.cause]]) });
-  expect(bench.applied()).toContainEqual({ kind: "timer", id: "drift", delayMs: RETRY_MS });
-  bench.step({ kind: "timer", id: "drift" });
-  const checked = bench.step({ kind: "drift", repaired: 0, detail: "" });
-  expect(checked).toContainEqual({ kind: "timer", id: "drift", delayMs: 2 * RETRY_MS });
+  const report = (cause?: string) => {
+    const from = bench.ups.length;
+    bench.step({ kind: "problems", causes: new Map([[BRIDGES.kind, cause]]) });
+    return bench.ups.slice(from).map(({ body }) => body);
+  };
+  const heartbeat = (...problems: object[]) => [{ case: "heartbeat", value: { problems } }];
+  expect(report(BRIDGES.cause)).toMatchObject(heartbeat(BRIDGES));
+  expect(report(BRIDGES.cause)).toEqual([]);
+  expect(report(undefined)).toMatchObject(heartbeat());
 });

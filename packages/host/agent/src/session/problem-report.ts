@@ -59,14 +59,19 @@ export class ProblemReport {
     this.#notes = next;
   }
 
-  /** Sets or clears the given kinds of problem, and leaves the others. */
+  /**
+   * Sets or clears the given kinds of problem, and leaves the others. The gateway learns of a change at once,
+   * and so before an acknowledgement could make the host look SYNCED. `update` reports the names.
+   */
   set(causes: ProblemCauses): void {
+    let hasNews = false;
     for (const [kind, cause] of causes) {
       if (this.#causes.get(kind) === cause) continue;
       if (cause === undefined) this.#causes.delete(kind);
       else this.#causes.set(kind, cause);
-      this.#link.scheduleEarlyHeartbeat();
+      hasNews ||= kind !== ProblemKind.NAMES_NOT_LEARNED;
     }
+    if (hasNews) this.#link.sendHeartbeat();
   }
 
   /** Repeats the problems in a new session, whose Hello may be older than they are. */

@@ -1,7 +1,5 @@
 import { addressBits } from "@ringwall/addresses";
 import type { Direction } from "@ringwall/nftables";
-import { L4 } from "@ringwall/nftables";
-import { CONNTRACK_LINE } from "../tables/outbound-connections.ts";
 import { GROUP_DESTINATIONS } from "../tables/outbound-layout.ts";
 import type { FlowKey } from "../tables/parse-flow-table.ts";
 import { type KernelFlowTableOptions, RecordingTable } from "../tables/recording-table.ts";
@@ -35,13 +33,13 @@ export class GuestFlowTable extends RecordingTable<GuestReading, OpenConnection>
 
   /** Returns both ends of each open connection that the host itself did not start. */
   override async listOpenFlows(): Promise<readonly OpenConnection[]> {
-    const text = await this.openConnections();
     const local = this.localAddresses();
     const shorten = createSourceAggregator(this.exact());
     const found: OpenConnection[] = [];
-    for (const [, name, client = "", , server = "", port] of text.matchAll(CONNTRACK_LINE)) {
-      if (local.has(client) || client === server) continue;
-      const target = { protocol: name === "tcp" ? L4.tcp : L4.udp, port: Number(port) };
+    await this.scanOpenConnections(({ protocol, original, reply }) => {
+      const [client, server] = [original.source, reply.source];
+      if (local.has(client) || client === server) return;
+      const target = { protocol, port: reply.sourcePort };
       const end = (direction: Direction, address: string, source: string) => ({
         direction,
         address,
@@ -49,7 +47,7 @@ export class GuestFlowTable extends RecordingTable<GuestReading, OpenConnection>
         aggregated: { ...shorten(source), ...target },
       });
       found.push(end("outbound", client, server), end("inbound", server, client));
-    }
+    });
     return found;
   }
 

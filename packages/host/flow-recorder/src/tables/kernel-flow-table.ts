@@ -1,5 +1,5 @@
 import type { LiveTable } from "@ringwall/nftables";
-import { FIRST_EPHEMERAL_PORT, L4, readConnections, readFlows } from "@ringwall/nftables";
+import { connectionOf, FIRST_EPHEMERAL_PORT, inboundFlowOf, L4 } from "@ringwall/nftables";
 import type { OpenFlow } from "../journal/flow-journal.ts";
 import {
   INBOUND_LAYOUT,
@@ -29,24 +29,21 @@ export class KernelFlowTable extends RecordingTable {
    * sent the first tracked packet, so listening ports are used to determine its direction.
    */
   override async listOpenFlows(): Promise<readonly OpenFlow[]> {
-    const all = await this.openConnections();
     const isExempt = this.options.exemptCalls?.();
-    const text = isExempt
-      ? all.replace(/^.+$/gm, (line) => (readConnections(line).some(isExempt) ? "" : line))
-      : all;
     const shorten = createSourceAggregator(this.exact());
     const found = new Map<string, OpenFlow>();
     const listening = await listeningPorts(this.options.readProc);
-    for (const { source, protocol, port } of readFlows(
-      text,
-      this.localAddresses(),
-      listening.tcp,
-    )) {
-      if (port >= FIRST_EPHEMERAL_PORT && !listening[protocol].has(port)) continue;
+    const local = this.localAddresses();
+    await this.scanOpenConnections((entry) => {
+      const flow = inboundFlowOf(entry, local, listening.tcp);
+      if (flow === undefined || isExempt?.(connectionOf(entry))) return;
+      const { source, port } = flow;
+      const protocol = flow.protocol === "tcp" ? "tcp" : "udp";
+      if (port >= FIRST_EPHEMERAL_PORT && !listening[protocol].has(port)) return;
       const key = { ...shorten(source), protocol: L4[protocol], port };
       const id = formatFlowKey(key);
       found.set(id, { ...key, count: (found.get(id)?.count ?? 0) + 1 });
-    }
+    });
     return [...found.values()];
   }
 

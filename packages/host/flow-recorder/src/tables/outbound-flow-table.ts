@@ -14,7 +14,7 @@ import { FlowVerdict, RuleDirection, WorkloadPolicySchema } from "@ringwall/wire
 import { evaluateFlows } from "../evaluate-flows.ts";
 import type { OpenFlow } from "../journal/flow-journal.ts";
 import { listeningPorts, socketOwners } from "./listening-ports.ts";
-import { type OutboundConnection, parseOutboundConnections } from "./outbound-connections.ts";
+import { type OutboundConnection, outboundConnectionOf } from "./outbound-connections.ts";
 import { FAR_HOSTS_SIZE, GROUP_DESTINATIONS, outboundTableLayout } from "./outbound-layout.ts";
 import { type FlowKey, formatFlowKey, parseOutboundTable } from "./parse-flow-table.ts";
 import { FLOW_SET_SIZE } from "./recording-layout.ts";
@@ -50,9 +50,13 @@ export class OutboundFlowTable extends RecordingTable {
   protected override parse = parseOutboundTable;
 
   override async listOpenFlows(): Promise<readonly OpenFlow[]> {
-    const text = await this.openConnections();
     const listening = await listeningPorts(this.options.readProc);
-    const connections = parseOutboundConnections(text, this.localAddresses(), listening.tcp);
+    const local = this.localAddresses();
+    const connections: OutboundConnection[] = [];
+    await this.scanOpenConnections((entry) => {
+      const connection = outboundConnectionOf(entry, local, listening.tcp);
+      if (connection !== undefined) connections.push(connection);
+    });
     const shorten = createSourceAggregator(this.exact());
     const mostFarHosts = FAR_HOSTS_SIZE + (this.hasNames ? FLOW_SET_SIZE : 0);
     const farHosts = new Set<string>();

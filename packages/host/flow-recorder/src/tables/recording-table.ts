@@ -3,8 +3,11 @@ import { interfaceAddresses } from "@ringwall/addresses";
 import { AgentError } from "@ringwall/basics";
 import {
   type Connection,
+  Conntrack,
+  type ConntrackEntry,
+  isAnswered,
+  L4,
   type LiveTable,
-  listFlows,
   matchesModel,
   type NftResponse,
   planRewrite,
@@ -12,6 +15,7 @@ import {
   regularChain,
   type Table,
   TableDriver,
+  TCP_STATE,
 } from "@ringwall/nftables";
 import type { FleetNetworkFile } from "../fleet-network-file.ts";
 import type { FlowNames } from "../flow-names.ts";
@@ -38,8 +42,8 @@ const UPGRADE_MARGIN_S = 5;
 export interface KernelFlowTableOptions {
   /** Command that runs nft, such as `["nft"]`. */
   readonly nft: readonly string[];
-  /** Command that runs conntrack; default `["conntrack"]`. */
-  readonly conntrack?: readonly string[];
+  /** The tracked connections. Default: those of the network namespace in which nft runs. */
+  readonly conntrack?: Conntrack;
   /**
    * CIDRs whose addresses are recorded individually, in addition to private ranges and the host's
    * subnets. Default: none.
@@ -252,12 +256,14 @@ export abstract class RecordingTable<Reading = FlowTableReading, Open = OpenFlow
     return added.reduce(withChain, buildTable(this.#layout, this.exact(), this.guestPrefixes));
   }
 
-  /** Returns conntrack's lines for established TCP connections and answered UDP exchanges. */
-  protected async openConnections(): Promise<string> {
-    const { conntrack = ["conntrack"] } = this.options;
-    const tcp = await listFlows(conntrack, ["-p", "tcp", "--state", "ESTABLISHED"]);
-    const udp = await listFlows(conntrack, ["-p", "udp"]);
-    return `${tcp}\n${udp.replace(/^.*\[UNREPLIED\].*$/gm, "")}`;
+  /** Visits the established TCP connections and the answered UDP exchanges. */
+  protected scanOpenConnections(visit: (entry: ConntrackEntry) => void): Promise<void> {
+    const { nft, conntrack = new Conntrack(nft) } = this.options;
+    return conntrack.scan({}, (entry) => {
+      const isOpen =
+        entry.protocol === L4.udp ? isAnswered(entry) : entry.tcpState === TCP_STATE.established;
+      if (isOpen) visit(entry);
+    });
   }
 
   /** Returns the CIDRs that are recorded individually, besides the private ranges. */

@@ -1,4 +1,5 @@
 import { NetworkReader } from "@ringwall/host-network";
+import { Conntrack } from "@ringwall/nftables";
 import { GuestGapKind } from "@ringwall/wire";
 import { afterEach, expect, it, vi } from "vitest";
 import { MasqueradeFinder } from "./masquerade-finder.ts";
@@ -12,7 +13,7 @@ function withFaultyNft(script: string) {
   const warnings: string[] = [];
   const finder = new MasqueradeFinder({
     nft,
-    conntrack: ["false"],
+    conntrack: new Conntrack(["ip", "netns", "exec", "missing", "nft"]),
     commandOf: () => ["false"],
     read: async () => undefined,
     network: new NetworkReader({ read: async () => undefined }),

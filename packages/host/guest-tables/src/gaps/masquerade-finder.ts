@@ -1,6 +1,6 @@
 import { messageOf } from "@ringwall/basics";
 import type { NetworkReader, ReadHostFile } from "@ringwall/host-network";
-import { type Family, familyOf, listFlows } from "@ringwall/nftables";
+import { CONNTRACK_STATUS, type Conntrack, type Family, familyOf } from "@ringwall/nftables";
 import { GuestGapKind } from "@ringwall/wire";
 import { isInPool } from "../table/routed-pool.ts";
 import type { AddressGap, AddressGaps } from "./address-gap.ts";
@@ -12,7 +12,7 @@ import { createTimedRunner, ListingTimeout, type RunListing } from "./timed-runn
 
 export interface MasqueradeFinderOptions {
   readonly nft: readonly string[];
-  readonly conntrack: readonly string[];
+  readonly conntrack: Conntrack;
   /** Returns the command that runs another program on the host. */
   readonly commandOf: (program: string) => readonly string[];
   readonly read: ReadHostFile;
@@ -157,11 +157,11 @@ export class MasqueradeFinder {
   async #observe(addresses: readonly string[]): Promise<void> {
     const seen = new Set(this.#observed);
     if (addresses.some((address) => !seen.has(address))) {
-      const flows = await listFlows(this.#options.conntrack, ["--src-nat"]);
-      const tuples = flows.matchAll(/src=(\S+) dst=(\S+) .*src=(\S+) dst=(\S+)/g);
-      for (const [, source = "", dialled, reached, translated] of tuples) {
-        if (source !== translated && dialled === reached) seen.add(source);
-      }
+      const filter = { status: CONNTRACK_STATUS.sourceNat };
+      await this.#options.conntrack.scan(filter, ({ original, reply }) => {
+        if (original.source !== reply.destination && original.destination === reply.source)
+          seen.add(original.source);
+      });
     }
     this.#observed = new Set(addresses.filter((address) => seen.has(address)));
   }

@@ -2,6 +2,8 @@ import { packetCidr } from "@ringwall/addresses";
 import { AgentError } from "@ringwall/basics";
 import type { ResetterOptions } from "@ringwall/host-table";
 import {
+  type DeferredOperation,
+  deferredOperation,
   findUnreachableEndpoint,
   followedRoutes,
   OwnHostCalls,
@@ -9,7 +11,7 @@ import {
   RouteResetter,
   SocketMover,
 } from "@ringwall/host-table";
-import type { LiveTable, TableDriver } from "@ringwall/nftables";
+import type { Conntrack, LiveTable, TableDriver } from "@ringwall/nftables";
 import { memoize, type OutboundRoute } from "@ringwall/wire";
 import type { GuestBody } from "../guest-body.ts";
 import type { CompiledTable } from "../table/compile-table.ts";
@@ -30,7 +32,7 @@ const withoutClusterIps = memoize(({ policy }: GuestBody): readonly OutboundRout
 );
 
 interface GuestRouterDeps extends ResetterOptions {
-  readonly conntrack: readonly string[];
+  readonly conntrack: Conntrack;
   /** The driver of the guests' table. */
   readonly driver: Pick<TableDriver<CompiledTable>, "run" | "kernel">;
 }
@@ -40,6 +42,7 @@ export class GuestRouter {
   /** Why a guest cannot call itself. */
   hairpinProblem: string | undefined;
   readonly ownHostCalls: OwnHostCalls = new OwnHostCalls();
+  readonly deferred: readonly DeferredOperation[];
   readonly #deps: GuestRouterDeps;
   readonly #lease = new ClusterLease();
   readonly #movers: readonly SocketMover[];
@@ -60,6 +63,11 @@ export class GuestRouter {
       (protocol) => new SocketMover(deps.conntrack, protocol, undefined, own),
     );
     this.#resets = new RouteResetter(RESET_KINDS.guests, { ...deps, own });
+    const lease = deferredOperation(
+      () => (this.#mustWriteLease ? this.#leaseError : undefined),
+      () => this.#writeLease(),
+    );
+    this.deferred = [lease, ...this.#movers, this.#resets];
   }
 
   /** The commands that restore the lease in a table that is replaced. */
@@ -70,7 +78,7 @@ export class GuestRouter {
   get problem(): string | undefined {
     const [udp] = this.#movers;
     const sockets =
-      udp?.problem && `UDP sockets stay with endpoints that have left: ${udp.problem}`;
+      udp?.pending && `UDP sockets stay with endpoints that have left: ${udp.pending}`;
     return (
       this.#leaseProblem() ??
       this.hairpinProblem ??
@@ -112,14 +120,13 @@ export class GuestRouter {
     if (hadCallers || callers.length > 0) await this.#moveSockets(wasMissing);
   }
 
-  /** Repeats the resets that have failed. */
-  retryResets(): Promise<void> {
-    return this.#resets.follow(this.#routesByCaller(), true);
+  /** A grant is written only while a route needs it. An end always is, for a table that was inherited. */
+  get #mustWriteLease(): boolean {
+    return !this.#isWritten && !(this.#lease.isValid && this.#neededMs === undefined);
   }
 
-  /** A grant is written only while a route needs it. An end always is, for a table that was inherited. */
   async #writeLease(): Promise<void> {
-    if (this.#isWritten || (this.#lease.isValid && this.#neededMs === undefined)) return;
+    if (!this.#mustWriteLease) return;
     const script = this.#lease.script || END_LEASE;
     const { ok, errorText } = await this.#deps.driver.run(script).catch((thrown: unknown) => ({
       ok: false,
@@ -141,7 +148,7 @@ export class GuestRouter {
     const callers = this.#routesByCaller();
     this.ownHostCalls.follow(callers, this.#ownAddresses);
     for (const mover of this.#movers) await mover.follow(callers, wasMissing);
-    await this.#resets.follow(callers, false);
+    await this.#resets.follow(callers);
   }
 
   #routesByCaller(): Map<string, readonly OutboundRoute[]> {

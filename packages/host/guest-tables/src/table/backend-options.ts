@@ -1,15 +1,15 @@
 import type { NameLearner } from "@ringwall/domain-names";
 import type { ListInterfaces, ReadHostFile } from "@ringwall/host-network";
 import type { ReadOwnAddresses } from "@ringwall/host-table";
-import type { AlwaysAccept } from "@ringwall/nftables";
+import type { AlwaysAccept, Conntrack } from "@ringwall/nftables";
 
 export interface NftablesGuestBackendOptions {
   /** The agent's state directory, for the boot rules. Temporary scripts go into a directory below it. */
   readonly directory: string;
   /** Command that runs nft; default `["nft"]`. */
   readonly nft?: readonly string[];
-  /** Command that runs conntrack; default `["conntrack"]`. */
-  readonly conntrack?: readonly string[];
+  /** The tracked connections. Default: those of the network namespace in which nft runs. */
+  readonly conntrack?: Conntrack;
   /** Command that runs ip. Default: `ip`, with the same wrapper as nft. */
   readonly ip?: readonly string[];
   /** Log rate limit for denied packets, per second. Default: 1. 0 disables logging. */

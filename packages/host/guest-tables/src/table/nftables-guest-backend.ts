@@ -8,8 +8,14 @@ import {
   readLocalFile,
 } from "@ringwall/host-network";
 import type { DriftReport, OwnHostCalls } from "@ringwall/host-table";
-import { PendingReleases, PolicyDriver } from "@ringwall/host-table";
 import {
+  type DeferredOperation,
+  deferredOperation,
+  PendingReleases,
+  PolicyDriver,
+} from "@ringwall/host-table";
+import {
+  Conntrack,
   type DriftFindings,
   GUEST_TABLE,
   type NftResponse,
@@ -71,6 +77,8 @@ const NONE_REFUSED: ReadonlyMap<BodyDigest, string> = new Map();
 export class NftablesGuestBackend implements GuestBackend {
   unlistedNeighbours: readonly string[] = [];
   readonly ownHostCalls: OwnHostCalls;
+  readonly deferred: readonly DeferredOperation[];
+  readonly #conntrack: Conntrack;
   readonly #options: NftablesGuestBackendOptions;
   readonly #read: ReadHostFile;
   readonly #network: NetworkReader;
@@ -101,7 +109,8 @@ export class NftablesGuestBackend implements GuestBackend {
       { table: GUEST_TABLE, nft: options.nft, directory, refill: () => this.#router.refill },
       options.names,
     );
-    const { nft = ["nft"], conntrack = ["conntrack"], warn } = options;
+    const { nft = ["nft"], conntrack = new Conntrack(nft), warn } = options;
+    this.#conntrack = conntrack;
     this.#router = new GuestRouter({ nft, conntrack, warn, driver: this.#driver });
     this.ownHostCalls = this.#router.ownHostCalls;
     const commandOf = (program: string) => [...nft.slice(0, -1), program];
@@ -129,6 +138,17 @@ export class NftablesGuestBackend implements GuestBackend {
       acceptsBridgeTable,
       kernel: this.#driver.kernel,
     });
+    this.deferred = [
+      deferredOperation(
+        () => this.#connections?.pending,
+        async () => this.#connections?.retry(),
+      ),
+      deferredOperation(
+        () => this.#table && this.#releases.problem,
+        async () => this.#table && this.#endReleased(this.#table.source),
+      ),
+      ...this.#router.deferred,
+    ];
   }
 
   async install(source: GuestTable): Promise<ReadonlyMap<BodyDigest, string>> {
@@ -157,6 +177,7 @@ export class NftablesGuestBackend implements GuestBackend {
     this.#connections ??= await this.#inheritConnections();
     if (before === undefined) await this.#connections.forget(await this.#losesQuarantine(source));
     if (isCompiled) await this.#endReleased(source, before?.source);
+    await this.#connections.prepare(table.bindings);
     const update = this.#driver.installed === before ? plan.update : undefined;
     const { ok, errorText } = await this.#driver.install(table, update);
     if (!ok) {
@@ -256,7 +277,7 @@ export class NftablesGuestBackend implements GuestBackend {
     const lack = this.#driver.kernel.explain("source checks", this.#table);
     if (lack && this.#table && isEnforcing(this.#table.source))
       return `${lack}, so a guest that forges its source address escapes its outbound rules`;
-    return this.#releases.problem ?? this.#connections?.problem() ?? "";
+    return this.#releases.problem ?? this.#connections?.problem ?? "";
   }
 
   async findGaps(): Promise<AddressGaps> {
@@ -309,10 +330,7 @@ export class NftablesGuestBackend implements GuestBackend {
     const report = await this.#driver.repair(table, findings);
     // Follow new uplinks, bridges and addresses. If there are none, this changes nothing.
     await this.#install(table.source, await this.#tableOptions(table.source, true));
-    await this.#connections?.retry();
     await this.#router.follow(this.#table ?? table, report.repaired > 0);
-    await this.#router.retryResets();
-    await this.#endReleased(table.source);
     const ports = await this.#ports.repair();
     const detail = [report.detail, ports.detail].filter(Boolean).join("; ");
     return { repaired: report.repaired + ports.repaired, detail };
@@ -379,7 +397,7 @@ export class NftablesGuestBackend implements GuestBackend {
     const sets = Object.values(GUEST_SETS);
     const listed = await Promise.all(sets.map((set) => this.#driver.lister.listElements(set)));
     const holders = new Map(listed.flat().flatMap(readHolder));
-    return new FormerConnections(this.#options.conntrack ?? ["conntrack"], holders);
+    return new FormerConnections(this.#conntrack, holders);
   }
 
   /**

@@ -5,7 +5,7 @@
  */
 
 import { readFile } from "node:fs/promises";
-import { type Connection, listFlows, readConnections } from "@ringwall/agent";
+import { type Connection, Conntrack, L4, listConnections } from "@ringwall/agent";
 import { groupBy } from "@ringwall/basics";
 import { interfaceAddresses } from "@ringwall/host-network";
 import type { OutboundRoute } from "@ringwall/wire";
@@ -68,9 +68,11 @@ export function findDialledTwice(
   return undefined;
 }
 
-/** Leaves out guests, which have a sysctl of their own. Empty without root or conntrack. */
+/** Leaves out guests, which have a sysctl of their own. Empty without root. */
 async function ownConnections(): Promise<Connection[]> {
-  const tracked = await listFlows(["conntrack"], ["-p", "tcp"]).catch(() => "");
+  const tracked = await listConnections(new Conntrack(["nft"]), { protocol: L4.tcp }).catch(
+    () => [],
+  );
   const own = new Set(interfaceAddresses());
-  return readConnections(tracked).filter(({ caller }) => own.has(caller));
+  return tracked.filter(({ caller }) => own.has(caller));
 }

@@ -7,6 +7,7 @@ import type {
   Protocol,
   WorkloadPolicy,
 } from "@ringwall/wire";
+import type { DeferredOperation } from "./deferred-operation.ts";
 
 export type { DriftReport };
 
@@ -59,8 +60,10 @@ export interface CounterReading {
 export interface EnforcementBackend {
   /** Short name, shown in facts and status. */
   readonly name: string;
-  /** What has failed without stopping the last install or repair. `repairDrift` tries it again. */
+  /** What has failed without stopping the last install or repair. */
   readonly problems?: ProblemCauses;
+  /** The work that can be left after any call. The list never changes. */
+  readonly deferred?: readonly DeferredOperation[];
   /** Checks whether the host would accept the policy, without changing anything. */
   check(policy: Canonical<WorkloadPolicy>): Promise<BackendResult>;
   /**

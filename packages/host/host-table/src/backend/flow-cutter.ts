@@ -2,16 +2,15 @@ import { AgentError } from "@ringwall/basics";
 import { listeningPorts } from "@ringwall/flow-recorder";
 import type { NftResponse } from "@ringwall/nftables";
 import {
+  type ConntrackEntry,
   type Flow,
-  forgetFlow,
-  listFlows,
-  readPortFlows,
-  readPortlessFlows,
+  inboundFlowOf,
+  isInboundPortless,
 } from "@ringwall/nftables";
 import type { WorkloadPolicy } from "@ringwall/wire";
 import { ConnectionResetter, type ResetterOptions } from "../resets/connection-resetter.ts";
-import { cutEndings } from "../resets/cut-endings.ts";
-import { RESET_KINDS } from "../resets/reset-table.ts";
+import { type CutFlow, cutEndings } from "../resets/cut-endings.ts";
+import { type Ending, RESET_KINDS } from "../resets/reset-table.ts";
 import { cutScript, flowsToCut, portlessFlowsToCut } from "./nftables-cut.ts";
 import type { OwnHostCalls } from "./own-host-calls.ts";
 import { findUnadmittedFlows, type UnadmittedFlowsDeps } from "./unadmitted-flows.ts";
@@ -39,26 +38,28 @@ export class FlowCutter {
   readonly #options: FlowCutterOptions;
   readonly #resetter: ConnectionResetter;
   #flows: readonly Flow[] = [];
-  #searchProblem: string | undefined;
+  /** The connections among them that are to be reset. */
+  #endings: readonly Ending[] = [];
+  #cutProblem: string | undefined;
 
   constructor(options: FlowCutterOptions) {
     this.#options = options;
     this.#resetter = new ConnectionResetter(RESET_KINDS.cut, options);
   }
 
-  /** True while any flow is cut off, or a reset or a search must be repeated. */
-  get isCutting(): boolean {
-    return this.#flows.length > 0 || this.#resetter.hasFailed || this.#searchProblem !== undefined;
-  }
-
-  /** Why connections that began while the rules were missing may still be open. */
-  get searchProblem(): string | undefined {
-    return this.#searchProblem;
+  /** Why denied connections may still be open. */
+  get cutProblem(): string | undefined {
+    return this.#cutProblem;
   }
 
   /** Why connections that are cut off have not been reset. */
-  get problem(): string | undefined {
+  get resetProblem(): string | undefined {
     return this.#resetter.problem;
+  }
+
+  /** Why `retryResets` has work. */
+  get pendingResets(): string | undefined {
+    return this.#resetter.pending;
   }
 
   /**
@@ -66,58 +67,64 @@ export class FlowCutter {
    * so that no cut flow passes in between.
    */
   get script(): string {
-    return this.isCutting ? cutScript(this.#flows) : "";
+    return this.#flows.length > 0 ? cutScript(this.#flows) : "";
   }
 
   /** Follows a policy that was just installed. `hadRules` is false if the table may have been missing. */
   async afterInstall(policy: WorkloadPolicy, hadRules: boolean): Promise<void> {
-    if (this.#options.cutEstablished) await this.#cutAll(policy, false);
-    else if (!hadRules || this.isCutting) await this.#cutUnadmitted(policy);
+    const mayHaveWork = !hadRules || this.#flows.length > 0 || this.#cutProblem !== undefined;
+    if (this.#options.cutEstablished || mayHaveWork) await this.cut(policy);
   }
 
-  /** Follows a drift check, and repeats what has failed. */
+  /** Follows a drift check. Flows that have ended leave the cut sets. */
   async afterCheck(policy: WorkloadPolicy, wasRepaired: boolean): Promise<void> {
-    if (!wasRepaired && !this.isCutting) return;
-    await (this.#options.cutEstablished ? this.#cutAll(policy, true) : this.#cutUnadmitted(policy));
+    if (wasRepaired || this.#flows.length > 0) await this.cut(policy);
   }
 
-  /** A failed search is only a problem, because a host without conntrack must still take its policy. */
-  async #cutUnadmitted(policy: WorkloadPolicy): Promise<void> {
-    let flows: readonly Flow[];
+  /** Finds the flows, and cuts them off. A failure becomes `cutProblem`, because the policy is in force anyway. */
+  async cut(policy: WorkloadPolicy): Promise<void> {
+    const { cutEstablished, alwaysAccept } = this.#options;
     try {
-      flows = await findUnadmittedFlows(policy, this.#options);
-      this.#searchProblem = undefined;
+      if (cutEstablished) await this.#cutAll(policy);
+      else await this.#fillCutSets(await findUnadmittedFlows(policy, this.#options));
+      this.#cutProblem = undefined;
     } catch (thrown) {
       const { message } = AgentError.from(thrown, "backend-unavailable");
-      this.#searchProblem = `denied connections may have begun while the rules were missing: ${message}`;
-      flows = flowsToCut(policy, this.#options.alwaysAccept, this.#flows);
+      this.#cutProblem = cutEstablished
+        ? `denied connections may still be open: ${message}`
+        : `denied connections may have begun while the rules were missing: ${message}`;
+      // The flows that the policy allows again must go on all the same.
+      const denied = flowsToCut(policy, alwaysAccept, this.#flows);
+      if (denied.length < this.#flows.length)
+        await this.#fillCutSets(denied).catch(() => undefined);
+      this.#endings = cutEndings(policy, denied.filter(isTracked), alwaysAccept);
     }
-    await this.#fillCutSets(flows);
+    if (cutEstablished) await this.#resetter.reset(this.#endings);
   }
 
-  /** Rejects with `backend-unavailable` if conntrack fails. `retries` repeats the resets that have failed. */
-  async #cutAll(policy: WorkloadPolicy, retries: boolean): Promise<void> {
-    const { conntrack, alwaysAccept, localAddresses, nft = ["nft"] } = this.#options;
+  /** Repeats the resets that have failed, without listing any connections. */
+  retryResets(): Promise<void> {
+    return this.#resetter.retry(this.#endings);
+  }
+
+  async #cutAll(policy: WorkloadPolicy): Promise<void> {
+    const { conntrack, alwaysAccept, localAddresses } = this.#options;
     const { listening = async () => (await listeningPorts()).tcp } = this.#options;
-    const tracked = await listFlows(conntrack).catch((thrown: unknown) => {
-      const { code, message } = AgentError.from(thrown, "backend-unavailable");
-      throw new AgentError(code, `${message}, or omit --cut-established`);
-    });
     const local = new Set(localAddresses());
     const calls = this.#options.ownHostCalls?.();
     const ports = await listening();
-    const flows = tracked.split("\n").flatMap((line) =>
-      readPortFlows(line, local, ports, (each) => calls?.portOf(each)).map((flow) => ({
-        ...flow,
-        line,
-      })),
-    );
+    const flows: CutFlow[] = [];
+    const portless: ConntrackEntry[] = [];
+    await conntrack.scan({}, (entry) => {
+      const flow = inboundFlowOf(entry, local, ports, (each) => calls?.portOf(each));
+      if (flow !== undefined) flows.push({ ...flow, entry });
+      else if (isInboundPortless(entry, local)) portless.push(entry);
+    });
     const cut = flowsToCut(policy, alwaysAccept, flows);
     await this.#fillCutSets([...cut, ...(await findUnadmittedFlows(policy, this.#options))]);
     // The cut sets are keyed by ports, so they cannot hold these flows.
-    const portless = portlessFlowsToCut(policy, alwaysAccept, readPortlessFlows(tracked, local));
-    for (const flow of portless) await forgetFlow(conntrack, flow);
-    await this.#resetter.reset(await cutEndings(policy, cut, { nft, alwaysAccept }), retries);
+    await conntrack.delete(portlessFlowsToCut(policy, alwaysAccept, portless));
+    this.#endings = cutEndings(policy, cut, alwaysAccept);
   }
 
   async #fillCutSets(cut: readonly Flow[]): Promise<void> {
@@ -131,4 +138,8 @@ export class FlowCutter {
     }
     this.#flows = cut;
   }
+}
+
+function isTracked(flow: Flow): flow is CutFlow {
+  return "entry" in flow;
 }

@@ -1,11 +1,10 @@
 import { AgentError } from "@ringwall/basics";
 import {
   type AlwaysAccept,
-  type Flow,
+  type Conntrack,
   familyOf,
-  forgetConnections,
-  listFlows,
-  readConnections,
+  L4,
+  listConnections,
 } from "@ringwall/nftables";
 import type { WorkloadPolicy } from "@ringwall/wire";
 import { flowsToCut } from "./nftables-cut.ts";
@@ -17,21 +16,23 @@ import type { OwnHostCalls } from "./own-host-calls.ts";
  * such a socket (host-table/mapped-calls.ts). Returns the reason if it fails.
  */
 export async function endDeniedSockets(
-  conntrack: readonly string[],
+  conntrack: Conntrack,
   calls: OwnHostCalls | undefined,
   policy: WorkloadPolicy,
   alwaysAccept: readonly AlwaysAccept[],
 ): Promise<string | undefined> {
   if (!calls?.mapsUdp) return undefined;
   try {
-    for (const each of readConnections(await listFlows(conntrack, ["-p", "udp"]))) {
+    const mapped = (await listConnections(conntrack, { protocol: L4.udp })).flatMap((each) => {
       const port = calls.portOf(each);
-      if (port === undefined || port === each.dialledPort) continue;
-      const source = each.caller;
-      const flow: Flow = { family: familyOf(source), protocol: "udp", source, sourcePort: 0, port };
-      if (flowsToCut(policy, alwaysAccept, [flow]).length > 0)
-        await forgetConnections(conntrack, each);
-    }
+      if (port === undefined || port === each.dialledPort) return [];
+      const { caller: source, entries } = each;
+      const family = familyOf(source);
+      return { family, protocol: "udp" as const, source, sourcePort: 0, port, entries };
+    });
+    await conntrack.delete(
+      flowsToCut(policy, alwaysAccept, mapped).flatMap(({ entries }) => entries),
+    );
     return undefined;
   } catch (thrown) {
     if (!(thrown instanceof AgentError)) throw thrown;

@@ -1,5 +1,6 @@
 import type { NameLearner } from "@ringwall/domain-names";
 import type { AcceptedSocket } from "@ringwall/flow-recorder";
+import type { Conntrack } from "@ringwall/nftables";
 import type { CompileOptions } from "../table/compile-options.ts";
 import type { ReadOwnAddresses } from "../table/own-endpoints.ts";
 import type { OwnHostCalls } from "./own-host-calls.ts";
@@ -14,8 +15,8 @@ export interface NftablesBackendOptions {
   readonly nft?: readonly string[];
   /** Whether to cut off established flows that a new policy does not allow. Default: false. */
   readonly cutEstablished?: boolean;
-  /** Command that runs conntrack; default `["conntrack"]`. */
-  readonly conntrack?: readonly string[];
+  /** The tracked connections. Default: those of the network namespace in which nft runs. */
+  readonly conntrack?: Conntrack;
   /** Command that runs ip; default `["ip"]`. */
   readonly ip?: readonly string[];
   /** Returns this host's addresses. Default: those of its interfaces. */

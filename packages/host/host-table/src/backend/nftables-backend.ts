@@ -6,9 +6,11 @@ import {
   type AgentTraffic,
   agentChain,
   type Chain,
+  Conntrack,
   type DriftFindings,
   fullScript,
   type NftResponse,
+  NO_DRIFT,
   overwriteScript,
   planUpdate,
   RefusalClassifier,
@@ -37,6 +39,7 @@ import type {
   InstalledPolicy,
   ProblemCauses,
 } from "./backend.ts";
+import { type DeferredOperation, deferredOperation } from "./deferred-operation.ts";
 import { FlowCutter } from "./flow-cutter.ts";
 import { identifyHost, ofHost } from "./host-caller.ts";
 import { endDeniedSockets } from "./mapped-sockets.ts";
@@ -70,6 +73,8 @@ export const BOOT_FILE = "boot.nft";
  */
 export class NftablesBackend implements EnforcementBackend {
   readonly name = "nftables";
+  readonly deferred: readonly DeferredOperation[];
+  readonly #conntrack: Conntrack;
   readonly #driver: PolicyDriver<Ruleset>;
   readonly #classifier: RefusalClassifier;
   readonly #bridges: BridgeQuarantine;
@@ -89,6 +94,8 @@ export class NftablesBackend implements EnforcementBackend {
   /** The plan of the last successful `check`, for the `install` that follows. */
   #checkedPlan: Plan | undefined;
   #checked: readonly string[] = [];
+  /** The policy that was installed or repaired last. */
+  #policy: Canonical<WorkloadPolicy> | undefined;
   /** Why `endDeniedSockets` has failed. */
   #socketProblem: string | undefined;
   #problems: ProblemCauses = new Map();
@@ -97,8 +104,9 @@ export class NftablesBackend implements EnforcementBackend {
 
   constructor(options: NftablesBackendOptions) {
     const { directory, nft, warn, localAddresses = interfaceAddresses } = options;
-    const { conntrack = ["conntrack"] } = options;
-    this.#releases = new PendingReleases({ ...options, localAddresses });
+    const { conntrack = new Conntrack(nft ?? ["nft"]) } = options;
+    this.#conntrack = conntrack;
+    this.#releases = new PendingReleases({ ...options, conntrack, localAddresses });
     this.#localAddresses = localAddresses;
     this.#bridges = new BridgeQuarantine(options);
     this.#options = options;
@@ -123,6 +131,7 @@ export class NftablesBackend implements EnforcementBackend {
       localAddresses,
       load: (script) => this.#driver.run(script),
     });
+    this.deferred = this.#listDeferred();
   }
 
   get problems(): ProblemCauses {
@@ -161,16 +170,14 @@ export class NftablesBackend implements EnforcementBackend {
       const { ok, errorText, scope } = await this.#driver.install(ruleset, update);
       if (!ok) return this.#refuse(ruleset, errorText);
       this.#classifier.recordAccepted(ruleset.body);
+      this.#policy = policy;
       await this.#bridges.follow(policy);
       await this.#udp.follow(ofHost(policy));
       await this.#tcp.follow(ofHost(policy));
       await this.#endDeniedSockets(policy);
-      try {
-        await this.#cutter.afterInstall(policy, base !== undefined && scope !== "table");
-      } finally {
-        await this.#resets.follow(ofHost(policy), false);
-        await this.#collectProblems();
-      }
+      await this.#cutter.afterInstall(policy, base !== undefined && scope !== "table");
+      await this.#resets.follow(ofHost(policy));
+      await this.#collectProblems();
       return { ok, detail: LOAD_DETAILS[scope] };
     });
   }
@@ -214,6 +221,7 @@ export class NftablesBackend implements EnforcementBackend {
 
   async remove(): Promise<void> {
     this.#persisted = undefined;
+    this.#policy = undefined;
     await this.#driver.remove();
     await this.#bridges.remove();
     await removeResetTables(this.#options.nft);
@@ -254,13 +262,13 @@ export class NftablesBackend implements EnforcementBackend {
   repairDrift(expected: Canonical<WorkloadPolicy>, findings?: DriftFindings): Promise<DriftReport> {
     return this.#mutex.run(async () => {
       const report = await this.#driver.repair(this.#rulesetOf(expected), findings);
+      this.#policy = expected;
       await this.#followOwnAddresses(expected);
-      if (report.repaired > 0 || this.#socketProblem) await this.#endDeniedSockets(expected);
+      if (report.repaired > 0) await this.#endDeniedSockets(expected);
       await this.#cutter.afterCheck(expected, report.repaired > 0);
       const bridges = await this.#bridges.repair(expected);
-      await this.#endReleased(expected);
-      await this.#udp.follow(ofHost(expected), report.repaired > 0);
-      await this.#resets.follow(ofHost(expected), true);
+      if (report.repaired > 0) await this.#udp.follow(ofHost(expected), true);
+      await this.#resets.follow(ofHost(expected));
       await this.#names.repeat();
       await this.#collectProblems();
       if (this.#isBootScriptOutdated(expected, report)) await this.persist(expected);
@@ -284,6 +292,52 @@ export class NftablesBackend implements EnforcementBackend {
     this.#bridges.close();
   }
 
+  #listDeferred(): DeferredOperation[] {
+    const defer = (
+      pending: () => string | undefined,
+      work: (policy: Canonical<WorkloadPolicy>) => Promise<void>,
+    ): DeferredOperation =>
+      deferredOperation(
+        () => this.#policy && pending(),
+        () =>
+          this.#mutex.run(async () => {
+            const policy = this.#policy;
+            if (policy === undefined) return;
+            await work(policy);
+            await this.#collectProblems();
+            if (this.#isBootScriptOutdated(policy, NO_DRIFT)) await this.persist(policy);
+          }),
+      );
+    return [
+      defer(
+        () => this.#bridges.problem,
+        (policy) => this.#bridges.follow(policy),
+      ),
+      defer(
+        () => this.#releases.problem,
+        (policy) => this.#endReleased(policy),
+      ),
+      defer(
+        () => this.#socketProblem,
+        (policy) => this.#endDeniedSockets(policy),
+      ),
+      defer(
+        () => this.#cutter.cutProblem,
+        (policy) => this.#cutter.cut(policy),
+      ),
+      defer(
+        () => this.#cutter.pendingResets,
+        () => this.#cutter.retryResets(),
+      ),
+      ...[this.#udp, this.#tcp, this.#resets].map((each) =>
+        defer(
+          () => each.pending,
+          () => each.retry(),
+        ),
+      ),
+    ];
+  }
+
   /** Takes the addresses at which the routes of `policy` can pick this host. */
   #readOwnAddresses(policy: WorkloadPolicy): void {
     const read = this.#options.ownAddresses;
@@ -303,9 +357,9 @@ export class NftablesBackend implements EnforcementBackend {
   }
 
   async #endDeniedSockets(policy: WorkloadPolicy): Promise<void> {
-    const { conntrack = ["conntrack"], ownHostCalls, compile } = this.#options;
+    const { ownHostCalls, compile } = this.#options;
     const spared = compile.alwaysAccept ?? [];
-    this.#socketProblem = await endDeniedSockets(conntrack, ownHostCalls?.(), policy, spared);
+    this.#socketProblem = await endDeniedSockets(this.#conntrack, ownHostCalls?.(), policy, spared);
   }
 
   async #collectProblems(): Promise<void> {
@@ -317,14 +371,14 @@ export class NftablesBackend implements EnforcementBackend {
       [ProblemKind.BRIDGES_NOT_CUT, this.#bridges.problem],
       [
         ProblemKind.CONNECTIONS_NOT_ENDED,
-        this.#releases.problem ?? this.#socketProblem ?? this.#cutter.searchProblem,
+        this.#releases.problem ?? this.#socketProblem ?? this.#cutter.cutProblem,
       ],
-      [ProblemKind.SOCKETS_NOT_MOVED, this.#udp.problem],
-      [ProblemKind.CONNECTIONS_NOT_RESET, this.#resets.problem ?? this.#cutter.problem],
+      [ProblemKind.SOCKETS_NOT_MOVED, this.#udp.pending],
+      [ProblemKind.CONNECTIONS_NOT_RESET, this.#resets.problem ?? this.#cutter.resetProblem],
       [ProblemKind.NOT_ROUTED, notRouted],
     ]);
     for (const [kind, cause] of this.#problems) {
-      // A resetter has logged its first failure, before that became a problem.
+      // A resetter logs its own failures.
       const isLogged = cause === before.get(kind) || kind === ProblemKind.CONNECTIONS_NOT_RESET;
       if (cause !== undefined && !isLogged) this.#options.warn?.(cause);
     }

@@ -1,7 +1,7 @@
 import { addressBits } from "@ringwall/addresses";
 import { type EvaluatedFlow, evaluateFlows } from "@ringwall/flow-recorder";
-import type { AlwaysAccept, Flow } from "@ringwall/nftables";
-import { PORT_L4, type PortlessFlow } from "@ringwall/nftables";
+import type { AlwaysAccept, ConntrackEntry, Flow } from "@ringwall/nftables";
+import { PORT_L4 } from "@ringwall/nftables";
 import { EnforcementMode, FlowVerdict, type WorkloadPolicy } from "@ringwall/wire";
 import { CUT_SETS, TABLE } from "../table/ruleset.ts";
 import { withAddressRulesOnly } from "./address-rules.ts";
@@ -24,11 +24,11 @@ export function flowsToCut<Item extends Flow>(
 export function portlessFlowsToCut(
   policy: WorkloadPolicy,
   alwaysAccept: readonly AlwaysAccept[],
-  flows: readonly PortlessFlow[],
-): readonly PortlessFlow[] {
-  return denied(policy, alwaysAccept, flows, ({ source, ipProtocol }) => ({
-    source,
-    protocol: ipProtocol,
+  flows: readonly ConntrackEntry[],
+): readonly ConntrackEntry[] {
+  return denied(policy, alwaysAccept, flows, ({ original, protocol }) => ({
+    source: original.source,
+    protocol,
     port: 0,
   }));
 }

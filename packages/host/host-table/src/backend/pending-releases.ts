@@ -9,7 +9,7 @@ const MAX_PENDING = 8;
 
 /**
  * Ends the denied connections that lifted quarantines had cut. `Rules` is a host's policy or its guests'
- * table. A failure becomes `problem`, because a host without conntrack must still take a release. Calls
+ * table. A failure becomes `problem`, because a host must take a release all the same. Calls
  * must not overlap.
  */
 export class PendingReleases<Rules> {
@@ -35,12 +35,8 @@ export class PendingReleases<Rules> {
     const lifted = [...new Set([...this.#lifted, previous])]
       .flatMap((from) => (from === undefined ? [] : [{ from, releases: releasesOf(from) }]))
       .filter(({ releases }) => releases.length > 0);
-    const failures: string[] = [];
-    await endDeniedConnections(
-      lifted.flatMap(({ releases }) => releases),
-      { ...this.#deps, warn: (text) => failures.push(text) },
-    );
-    [this.#problem] = failures;
-    this.#lifted = failures.length === 0 ? [] : lifted.map(({ from }) => from).slice(-MAX_PENDING);
+    const releases = lifted.flatMap((each) => each.releases);
+    this.#problem = await endDeniedConnections(releases, this.#deps);
+    this.#lifted = this.#problem ? lifted.map(({ from }) => from).slice(-MAX_PENDING) : [];
   }
 }

@@ -1,9 +1,17 @@
 import { packetCidr } from "@ringwall/addresses";
 import { AgentError } from "@ringwall/basics";
-import { type Connection, forgetConnections, listFlows, readConnections } from "@ringwall/nftables";
+import {
+  type Connection,
+  type Conntrack,
+  type ConntrackEntry,
+  connectionOf,
+  L4,
+  TCP_STATE,
+} from "@ringwall/nftables";
 import { memoize, type OutboundRoute } from "@ringwall/wire";
 import type { ReadOwnAddresses } from "../table/own-endpoints.ts";
 import { clusterPortsOf, portsOf } from "../table/route-shares.ts";
+import type { DeferredOperation } from "./deferred-operation.ts";
 
 /**
  * The conntrack entries that must not outlast their endpoint.
@@ -11,7 +19,10 @@ import { clusterPortsOf, portsOf } from "../table/route-shares.ts";
  * - TCP: the unanswered ones. For two minutes they would catch new connections from the same source port.
  *   An open connection cannot move. It ends by itself, or by a `RouteResetter`.
  */
-const STATES = { udp: [], tcp: ["--state", "SYN_SENT"] } as const;
+const MUST_MOVE = {
+  udp: (): boolean => true,
+  tcp: ({ tcpState }: ConntrackEntry): boolean => tcpState === TCP_STATE.synSent,
+} as const;
 
 type Routes = readonly OutboundRoute[];
 
@@ -32,9 +43,9 @@ const departures = memoize((was: ReadonlySet<string>) =>
 );
 
 /** Keeps the sockets of one protocol from sending to endpoints that have left. Calls must not overlap. */
-export class SocketMover {
-  readonly #conntrack: readonly string[];
-  readonly #protocol: keyof typeof STATES;
+export class SocketMover implements DeferredOperation {
+  readonly #conntrack: Conntrack;
+  readonly #protocol: keyof typeof MUST_MOVE;
   readonly #identify: Identify;
   /** Callers share their equal routes, and so the sets of sockets. */
   readonly #pathsOfRoute = memoize((route: OutboundRoute) => this.#listPaths(route));
@@ -55,8 +66,8 @@ export class SocketMover {
    * default is the address as a prefix.
    */
   constructor(
-    conntrack: readonly string[],
-    protocol: keyof typeof STATES,
+    conntrack: Conntrack,
+    protocol: keyof typeof MUST_MOVE,
     identify: Identify = () => packetCidr,
     ownAddresses: ReadOwnAddresses = () => [],
   ) {
@@ -67,7 +78,7 @@ export class SocketMover {
   }
 
   /** Why sockets may not have moved. Undefined if they have. */
-  get problem(): string | undefined {
+  get pending(): string | undefined {
     return this.#problem;
   }
 
@@ -78,22 +89,19 @@ export class SocketMover {
   async follow(callers: ReadonlyMap<string, Routes>, wasMissing = false): Promise<void> {
     this.#take(new Map(Array.from(callers, ([name, routes]) => [name, this.#pathsOf(routes)])));
     this.#isDue ||= wasMissing && [...this.#paths.values()].some(({ size }) => size > 0);
+    await this.retry();
+  }
+
+  async retry(): Promise<void> {
     if (!this.#isDue) return;
-    const state = STATES[this.#protocol];
     try {
-      const listing = await listFlows(this.#conntrack, ["-p", this.#protocol, ...state]);
       const nameOf = this.#identify();
       const own = new Set(this.#ownAddresses().map(packetCidr));
-      for (const each of readConnections(listing)) {
-        const name = nameOf(each.caller);
-        if (name === undefined) continue;
-        const dialled = socketOf(each.dialled, each.dialledPort);
-        const valid = this.#paths.get(name)?.get(dialled);
-        const isStale = valid
-          ? !valid.has(socketOf(each.callee, each.port)) && !this.#isOwnHost(name, each, valid, own)
-          : this.#lost.get(name)?.has(dialled);
-        if (isStale) await forgetConnections(this.#conntrack, each, state);
-      }
+      const stale = await this.#conntrack.list({ protocol: L4[this.#protocol] }, (entry) => {
+        const name = MUST_MOVE[this.#protocol](entry) ? nameOf(entry.original.source) : undefined;
+        return name !== undefined && this.#isStale(name, connectionOf(entry), own);
+      });
+      await this.#conntrack.delete(stale);
       this.#lost.clear();
       this.#departed.clear();
       this.#isDue = false;
@@ -103,6 +111,13 @@ export class SocketMover {
       this.#problem = thrown.message;
       if (this.#departed.size > MAX_DEPARTED) this.#departed.clear();
     }
+  }
+
+  #isStale(name: string, each: Connection, own: ReadonlySet<string>): boolean {
+    const dialled = socketOf(each.dialled, each.dialledPort);
+    const valid = this.#paths.get(name)?.get(dialled);
+    if (valid === undefined) return this.#lost.get(name)?.has(dialled) ?? false;
+    return !valid.has(socketOf(each.callee, each.port)) && !this.#isOwnHost(name, each, valid, own);
   }
 
   /**

@@ -10,20 +10,21 @@ import { packetCidr } from "@ringwall/addresses";
 import type { AcceptedSocket } from "@ringwall/flow-recorder";
 import {
   type AlwaysAccept,
+  type Conntrack,
   type Flow,
   familyOf,
-  findLabelled,
   HANDSHAKE_SEEN,
+  hasLabel,
   isClientPort,
-  listFlows,
-  readOpenTcpEntry,
+  isOpenTcp,
+  L4,
+  type Tuple,
 } from "@ringwall/nftables";
 import { EnforcementMode, type WorkloadPolicy } from "@ringwall/wire";
 import { flowsToCut } from "./nftables-cut.ts";
 
 export interface UnadmittedFlowsDeps {
-  readonly nft?: readonly string[] | undefined;
-  readonly conntrack: readonly string[];
+  readonly conntrack: Conntrack;
   readonly alwaysAccept: readonly AlwaysAccept[];
   readonly localAddresses: () => readonly string[];
   /** Lists the host's sockets. Without it, no such connection is found. */
@@ -36,7 +37,7 @@ export interface UnadmittedFlowsDeps {
  */
 export async function findUnadmittedFlows(
   policy: WorkloadPolicy,
-  { nft = ["nft"], conntrack, alwaysAccept, localAddresses, sockets }: UnadmittedFlowsDeps,
+  { conntrack, alwaysAccept, localAddresses, sockets }: UnadmittedFlowsDeps,
 ): Promise<readonly Flow[]> {
   if (policy.mode !== EnforcementMode.ENFORCED || sockets === undefined) return [];
   const local = new Set(localAddresses().map(packetCidr));
@@ -48,34 +49,22 @@ export async function findUnadmittedFlows(
     .map((socket) => ({ ...socket, family: familyOf(socket.source), protocol: "tcp" as const }));
   const denied = flowsToCut(policy, alwaysAccept, inbound);
   if (denied.length === 0) return [];
-  const tracked = await listInbound(conntrack);
-  const untracked = denied.filter((socket) => !tracked.has(keyOf(socket)));
-  if (untracked.length === 0) return [];
-  // Some programs also dial from the port on which they listen.
-  const wasDialled = await findLabelled(nft, HANDSHAKE_SEEN).catch(() => undefined);
-  return untracked.filter(
-    ({ address, port, source, sourcePort }) =>
-      !wasDialled?.({
-        source: address,
-        sourcePort: port,
-        destination: source,
-        destinationPort: sourcePort,
-      }),
+  const untracked = new Map(
+    denied.map((each) => [keyOf(each.address, each.port, each.source, each.sourcePort), each]),
   );
+  const ports = new Set(denied.map(({ port }) => port));
+  const spare = ({ source, sourcePort, destination, destinationPort }: Tuple): void => {
+    if (ports.has(sourcePort))
+      untracked.delete(keyOf(source, sourcePort, destination, destinationPort));
+  };
+  await conntrack.scan({ protocol: L4.tcp }, (entry) => {
+    if (isOpenTcp(entry)) spare(entry.reply);
+    // Some programs also dial from the port on which they listen.
+    if (hasLabel(entry, HANDSHAKE_SEEN)) spare(entry.original);
+  });
+  return [...untracked.values()];
 }
 
-/** Returns a key for the server's socket of each tracked TCP connection. */
-async function listInbound(conntrack: readonly string[]): Promise<ReadonlySet<string>> {
-  const keys = new Set<string>();
-  for (const line of (await listFlows(conntrack, ["-p", "tcp"])).split("\n")) {
-    const reply = readOpenTcpEntry(line)?.reply;
-    if (reply === undefined) continue;
-    const { source: address, sourcePort: port, destination, destinationPort } = reply;
-    keys.add(keyOf({ address, port, source: destination, sourcePort: destinationPort }));
-  }
-  return keys;
-}
-
-function keyOf({ address, port, source, sourcePort }: AcceptedSocket): string {
-  return `${packetCidr(address)} ${port} ${packetCidr(source)} ${sourcePort}`;
+function keyOf(address: string, port: number, peer: string, peerPort: number): string {
+  return `${packetCidr(address)} ${port} ${packetCidr(peer)} ${peerPort}`;
 }

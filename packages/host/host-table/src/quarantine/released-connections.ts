@@ -9,14 +9,13 @@ import { evaluateFlows } from "@ringwall/flow-recorder";
 import {
   type AlwaysAccept,
   type Connection,
+  type Conntrack,
   DIRECTIONS,
   type Direction,
   DNS,
-  forgetConnections,
-  invalidateConnections,
   L4,
-  listFlows,
-  readConnections,
+  listConnections,
+  type TrackedConnection,
 } from "@ringwall/nftables";
 import { quarantineRole, rulesInOrder, withRules } from "@ringwall/rendered";
 import { EnforcementMode, FlowVerdict, type WorkloadPolicy } from "@ringwall/wire";
@@ -39,16 +38,12 @@ export interface Release {
 
 /** What `endDeniedConnections` needs from the host. */
 export interface ReleaseDeps {
-  readonly conntrack?: readonly string[];
+  readonly conntrack: Conntrack;
   readonly localAddresses: () => readonly string[];
   /** Returns the addresses of the host's guests. Default: none. */
   readonly guestAddresses?: (() => Iterable<string>) | undefined;
   readonly ownHostCalls?: (() => OwnHostCalls | undefined) | undefined;
-  readonly warn?: (message: string) => void;
 }
-
-/** The longest time for which the next policy waits. Each caller and port takes a conntrack process. */
-const TIME_LIMIT_MS = 10_000;
 
 /** Returns the release that a change of the host's policy brings, if any. */
 export function hostReleases(
@@ -77,17 +72,16 @@ export function mayStayDenied(from: WorkloadPolicy, to: WorkloadPolicy | undefin
 }
 
 /**
- * Ends the connections that a lifted quarantine has cut and that the next policy denies. A failure goes
- * to `warn` instead of rejecting, because a host without conntrack must still take its release.
+ * Ends the connections that a lifted quarantine has cut and that the next policy denies. Returns the reason
+ * if it fails, because a host must take its release all the same.
  */
 export async function endDeniedConnections(
   releases: readonly Release[],
-  { conntrack = ["conntrack"], localAddresses, guestAddresses, ownHostCalls, warn }: ReleaseDeps,
-): Promise<void> {
-  if (releases.length === 0) return;
-  const deadline = performance.now() + TIME_LIMIT_MS;
+  { conntrack, localAddresses, guestAddresses, ownHostCalls }: ReleaseDeps,
+): Promise<string | undefined> {
+  if (releases.length === 0) return undefined;
   try {
-    const tracked = readConnections(await listFlows(conntrack));
+    const tracked = await listConnections(conntrack);
     const local = new Set(localAddresses());
     const guests = new Set(guestAddresses?.());
     // A host's calls to itself and to its guests were never cut.
@@ -96,27 +90,27 @@ export async function endDeniedConnections(
       inbound: tracked.filter(({ caller }) => !local.has(caller)),
     };
     for (const direction of DIRECTIONS) {
-      for (const connection of releases.flatMap((each) =>
-        findDenied(each, direction, candidates[direction], ownHostCalls?.()),
-      )) {
-        if (performance.now() > deadline) throw new Error("there are too many to end in time");
-        // After a deletion, the callee's next segment would count as a new outbound connection.
-        const isCallee = direction === "inbound" && connection.protocol === L4.tcp;
-        await (isCallee ? invalidateConnections : forgetConnections)(conntrack, connection);
-      }
+      const denied = releases
+        .flatMap((each) => findDenied(each, direction, candidates[direction], ownHostCalls?.()))
+        .flatMap(({ entries }) => entries);
+      // After a deletion, the callee's next segment would count as a new outbound connection.
+      const mustStay = (protocol: number) => direction === "inbound" && protocol === L4.tcp;
+      await conntrack.invalidate(denied.filter(({ protocol }) => mustStay(protocol)));
+      await conntrack.delete(denied.filter(({ protocol }) => !mustStay(protocol)));
     }
+    return undefined;
   } catch (thrown) {
     const { message } = AgentError.from(thrown, "backend-unavailable");
-    warn?.(`denied connections may resume after the quarantine: ${message}`);
+    return `denied connections may resume after the quarantine: ${message}`;
   }
 }
 
 function findDenied(
   { workload, addresses, from, to, spared }: Release,
   direction: Direction,
-  tracked: readonly Connection[],
+  tracked: readonly TrackedConnection[],
   ownHostCalls: OwnHostCalls | undefined,
-): Connection[] {
+): TrackedConnection[] {
   const isInbound = direction === "inbound";
   const dialledPortOf = (each: Connection) =>
     addresses.has(each.dialled) ? each.dialledPort : ownHostCalls?.portOf(each);

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { isIpv6 } from "@ringwall/addresses";
 import { AgentError, andMore } from "@ringwall/basics";
-import { familyOf, runNft } from "@ringwall/nftables";
+import { familyOf, isJsonObject, type NftLister, runNft, TableDriver } from "@ringwall/nftables";
 import { sendProbes } from "./probes.ts";
 import {
   closedSet,
@@ -20,11 +20,10 @@ import {
 const PROBE_INTERVAL_MS = 550;
 /** Time for a near end to answer, and to take its reset. */
 const ANSWER_MS = 50;
+/** How often a near end is probed before its silence is a failure. */
 const ROUNDS = 3;
 /** A near end that stays silent for this long has probably ceased to exist. */
 const GIVE_UP_MS = 15 * 60_000;
-
-const LISTED_TUPLE = /[\da-f.:]+ \. \d+ \. [\da-f.:]+ \. \d+/g;
 
 export interface ResetterOptions {
   /** Command that runs nft; default `["nft"]`. */
@@ -43,28 +42,29 @@ interface Progress {
 export class ConnectionResetter {
   readonly #kind: ResetKind;
   readonly #nft: readonly string[];
+  readonly #lister: NftLister;
   readonly #warn: ResetterOptions["warn"];
   /** By `keyOf`, for the connections of the last call. */
   #progress = new Map<string, Progress>();
   /** The number of open connections that the table is for. Undefined if that is not known. */
   #loaded: number | undefined;
   #failure: string | undefined;
-  #isLasting = false;
 
   constructor(kind: ResetKind, { nft = ["nft"], warn }: ResetterOptions) {
     this.#kind = kind;
     this.#nft = nft;
+    this.#lister = new TableDriver({ table: kind.table, nft }).lister;
     this.#warn = warn;
   }
 
-  /** Why connections are not reset, once two attempts in a row have failed. */
+  /** Why connections are not reset. */
   get problem(): string | undefined {
-    return this.#isLasting ? this.#failure : undefined;
+    return this.#failure;
   }
 
-  /** True if the last attempt has failed. */
-  get hasFailed(): boolean {
-    return this.#failure !== undefined;
+  /** Why `retry` has work. A socket that is given up is no problem, but its table must not expire. */
+  get pending(): string | undefined {
+    return this.#failure ?? (this.#loaded ? "some sockets have never answered" : undefined);
   }
 
   /** True if the near end of a connection from the last call has shown that its socket is closed. */
@@ -74,9 +74,18 @@ export class ConnectionResetter {
 
   /**
    * Resets these connections, and leaves all others alone. One whose near end does not answer is reset at
-   * its next packet. It is probed again when the list changes, or if `retries` is set.
+   * its next packet. It is probed again when the list changes.
    */
-  async reset(endings: readonly Ending[], retries: boolean): Promise<void> {
+  reset(endings: readonly Ending[]): Promise<void> {
+    return this.#reset(endings, false);
+  }
+
+  /** Like `reset`, but probes the silent near ends once more even if the list is the same. */
+  retry(endings: readonly Ending[]): Promise<void> {
+    return this.#reset(endings, true);
+  }
+
+  async #reset(endings: readonly Ending[], retries: boolean): Promise<void> {
     const keys = new Set(endings.map(keyOf));
     this.#progress = new Map([...this.#progress].filter(([key]) => keys.has(key)));
     const fresh = endings.filter((each) => !this.#progress.has(keyOf(each)));
@@ -115,7 +124,8 @@ export class ConnectionResetter {
       if (!this.#progress.has(key)) this.#progress.set(key, { sinceMs, isClosed: false });
     }
     const isAwaiting = () => endings.some((each) => this.#isAwaited(each));
-    for (let round = 0; round < ROUNDS && isAwaiting(); round += 1) {
+    const rounds = hasFresh ? ROUNDS : 1;
+    for (let round = 0; round < rounds && isAwaiting(); round += 1) {
       if (round > 0) await sleep(PROBE_INTERVAL_MS);
       // The answer to the first probe earns the reset. That to the second shows that it has worked.
       await this.#probe(endings);
@@ -131,24 +141,21 @@ export class ConnectionResetter {
   }
 
   async #probe(endings: readonly Ending[]): Promise<void> {
+    const { priority } = this.#kind;
     const probes = endings.flatMap((ending, at) => {
       const ipVersion = isIpv6(ending.near.source) ? (6 as const) : (4 as const);
-      return this.#isAwaited(ending) ? { ipVersion, port: FIRST_PROBE_PORT + at } : [];
+      return this.#isAwaited(ending) ? { ipVersion, port: FIRST_PROBE_PORT + at, priority } : [];
     });
-    await sendProbes(this.#nft, this.#kind.priority, probes);
+    await sendProbes(this.#nft, probes);
     await sleep(ANSWER_MS);
   }
 
   async #readClosed(endings: readonly Ending[]): Promise<void> {
     const closed = new Set<string>();
     for (const family of new Set(endings.map(({ near }) => familyOf(near.source)))) {
-      const listed = await this.#run([
-        "list",
-        "set",
-        ...this.#kind.table.split(" "),
-        closedSet(family),
-      ]);
-      for (const [tuple] of listed.matchAll(LISTED_TUPLE)) closed.add(tuple);
+      for (const element of await this.#lister.listElements(closedSet(family)))
+        if (isJsonObject(element) && Array.isArray(element.concat))
+          closed.add(element.concat.join(" . "));
     }
     for (const ending of endings) {
       const progress = this.#progress.get(keyOf(ending));
@@ -158,17 +165,12 @@ export class ConnectionResetter {
 
   #record(failure: string | undefined): void {
     if (failure !== undefined && failure !== this.#failure) this.#warn?.(failure);
-    this.#isLasting = this.#failure !== undefined;
     this.#failure = failure;
   }
 
-  #load(script: string): Promise<string> {
-    return this.#run(["-f", "-"], script);
-  }
-
-  async #run(args: readonly string[], input = ""): Promise<string> {
-    const { ok, output, errorText } = await runNft(this.#nft, args, input);
-    if (ok) return output;
+  async #load(script: string): Promise<void> {
+    const { ok, errorText } = await runNft(this.#nft, ["-f", "-"], script);
+    if (ok) return;
     const [first, rule = ""] = errorText.split("\n");
     throw new AgentError("backend-unavailable", `nft failed: ${first} ${rule.slice(0, 200)}`);
   }

@@ -1,23 +1,25 @@
 import { packetCidr } from "@ringwall/addresses";
 import { AgentError } from "@ringwall/basics";
 import {
-  type Connection,
-  findLabelled,
-  forgetConnections,
+  type Conntrack,
+  type ConntrackEntry,
+  connectionKey,
+  connectionOf,
+  hasLabel,
+  isOpenTcp,
+  isRedirected,
   L4,
-  listFlows,
   OWN_ENDPOINT_LABELS,
-  readOpenTcpEntry,
-  type TcpEntry,
 } from "@ringwall/nftables";
 import { ownRoutes, quarantineRole } from "@ringwall/rendered";
 import { type Endpoint, parseEndpoint } from "@ringwall/routes";
 import { memoize, type OutboundRoute, type WorkloadPolicy } from "@ringwall/wire";
+import type { DeferredOperation } from "../backend/deferred-operation.ts";
 import { type Identify, socketOf } from "../backend/socket-mover.ts";
 import { ownAddressTest, type ReadOwnAddresses } from "../table/own-endpoints.ts";
 import { clusterPortsOf, portsOf } from "../table/route-shares.ts";
 import { ConnectionResetter, type ResetterOptions } from "./connection-resetter.ts";
-import type { Ending, ResetKind } from "./reset-table.ts";
+import { type Ending, type ResetKind, tupleText } from "./reset-table.ts";
 
 /** The number of a caller's earlier routes that are kept while their resets fail. */
 const MAX_FORMER_ROUTES = 16;
@@ -31,6 +33,10 @@ interface Listing {
   readonly endpoints: readonly Endpoint[];
   /** The same endpoints, as `socketOf` formats them. */
   readonly sockets: ReadonlySet<string>;
+}
+
+interface StaleConnection extends Ending {
+  readonly entry: ConntrackEntry;
 }
 
 type AddressTest = (address: string) => boolean;
@@ -48,7 +54,7 @@ export const followedRoutes: (policy: WorkloadPolicy) => readonly OutboundRoute[
 );
 
 export interface RouteResetterOptions extends ResetterOptions {
-  readonly conntrack: readonly string[];
+  readonly conntrack: Conntrack;
   /** As for a `SocketMover`. */
   readonly identify?: Identify;
   readonly own: ReadOwnAddresses;
@@ -58,7 +64,7 @@ export interface RouteResetterOptions extends ResetterOptions {
  * Resets the open TCP connections to endpoints that routes with `resetConnections` no longer list. It finds
  * them in conntrack, so it also finds those of an earlier process. Calls must not overlap.
  */
-export class RouteResetter {
+export class RouteResetter implements DeferredOperation {
   readonly #options: RouteResetterOptions;
   readonly #resetter: ConnectionResetter;
   #listings: ReadonlyMap<string, readonly Listing[]> = new Map();
@@ -77,23 +83,35 @@ export class RouteResetter {
     return this.#conntrackProblem ?? this.#resetter.problem;
   }
 
+  get pending(): string | undefined {
+    return this.#conntrackProblem ?? this.#resetter.pending;
+  }
+
   /**
    * Follows the routes of each caller, which must be in force. Call it after the TCP `SocketMover`, so that
-   * no handshake completes between their listings unseen. `retries` repeats the resets that have failed.
+   * no handshake completes between their listings unseen.
    */
-  async follow(
-    callers: ReadonlyMap<string, readonly OutboundRoute[]>,
-    retries: boolean,
-  ): Promise<void> {
+  async follow(callers: ReadonlyMap<string, readonly OutboundRoute[]>): Promise<void> {
     this.#take(new Map(Array.from(callers, ([name, routes]) => [name, listingsOf(routes)])));
-    if (!this.#isDue) return;
+    if (this.#isDue) await this.#resetStale("reset");
+  }
+
+  /** Lists the connections again, because a caller may have reused a port for a valid endpoint. */
+  retry(): Promise<void> {
+    return this.#resetStale("retry");
+  }
+
+  async #resetStale(attempt: "reset" | "retry"): Promise<void> {
+    this.#isDue = false;
     try {
-      const endings = await this.#findStale();
-      await this.#resetter.reset(endings, retries);
-      await this.#forgetClosed(endings);
-      this.#isDue = endings.length > 0 || this.#resetter.hasFailed;
-      if (!this.#isDue) this.#former.clear();
+      const stale = await this.#findStale();
+      await this.#resetter[attempt](stale);
+      await this.#deleteClosed(stale);
       this.#conntrackProblem = undefined;
+      if (this.pending !== undefined) return;
+      this.#former.clear();
+      // A later connection with the same ports must not count as closed.
+      await this.#resetter.reset([]);
     } catch (thrown) {
       if (!(thrown instanceof AgentError)) throw thrown;
       if (thrown.message !== this.#conntrackProblem) this.#options.warn?.(thrown.message);
@@ -102,9 +120,13 @@ export class RouteResetter {
   }
 
   #take(next: ReadonlyMap<string, readonly Listing[]>): void {
+    // Any change may make a connection valid again whose reset has not finished.
+    const isUnfinished = this.pending !== undefined;
+    this.#isDue ||= isUnfinished && next.size !== this.#listings.size;
     for (const [name, listings] of next) {
       const before = this.#listings.get(name) ?? [];
       if (before === listings) continue;
+      this.#isDue ||= isUnfinished;
       for (const now of listings) {
         const was = before.find(({ outbound }) => outbound === now.outbound);
         const hasLost = was !== undefined && !isSubset(was.sockets, now.sockets);
@@ -120,28 +142,29 @@ export class RouteResetter {
     this.#listings = next;
   }
 
-  async #findStale(): Promise<Ending[]> {
-    const { conntrack, identify = () => packetCidr, own, nft = ["nft"] } = this.#options;
+  async #findStale(): Promise<StaleConnection[]> {
+    const { conntrack, identify = () => packetCidr, own } = this.#options;
     if ([...this.#listings.values()].every(({ length }) => length === 0)) return [];
-    const listing = await listFlows(conntrack, ["-p", "tcp", "--dst-nat"]);
     const [nameOf, isOwn] = [identify(), ownAddressTest(own())];
-    const unlisted = listing.split("\n").flatMap((line) => {
-      const entry = readOpenTcpEntry(line);
-      const name = entry && nameOf(entry.original.source);
-      const route = entry && name !== undefined && this.#routeOf(name, entry, isOwn);
-      if (!entry || !route || route.sockets.has(endpointOf(entry))) return [];
-      return { near: entry.original, far: entry.reply, listsHost: listsHost(route, entry, isOwn) };
+    const entries = await conntrack.list({ protocol: L4.tcp }, (entry) => {
+      if (!isOpenTcp(entry) || !isRedirected(entry)) return false;
+      const name = nameOf(entry.original.source);
+      const route = name === undefined ? undefined : this.#routeOf(name, entry, isOwn);
+      if (route === undefined || route.sockets.has(endpointOf(entry))) return false;
+      // A call that has picked this host ends wherever its other NAT rules lead, such as at a container.
+      return !(hasLabel(entry, OWN_ENDPOINT_LABELS.picked) && listsHost(route, entry, isOwn));
     });
-    if (!unlisted.some((each) => each.listsHost)) return unlisted;
-    // A call that has picked this host ends wherever its other NAT rules lead, such as at a container.
-    const pickedHost = await findLabelled(nft, OWN_ENDPOINT_LABELS.picked).catch(() => undefined);
-    if (pickedHost === undefined)
-      throw new AgentError("backend-unavailable", "conntrack labels cannot be read: install perl");
-    return unlisted.filter((each) => !(each.listsHost && pickedHost(each.near)));
+    // The table takes each connection once, and a listing may repeat one.
+    const distinct = new Map(entries.map((entry) => [tupleText(entry.original), entry]));
+    return Array.from(distinct.values(), (entry) => ({
+      near: entry.original,
+      far: entry.reply,
+      entry,
+    }));
   }
 
   /** Returns the present listing of the route through which a connection was made. */
-  #routeOf(caller: string, entry: TcpEntry, isOwn: AddressTest): Listing | undefined {
+  #routeOf(caller: string, entry: ConntrackEntry, isOwn: AddressTest): Listing | undefined {
     const { destination, destinationPort } = entry.original;
     const isThrough = ({ dialled }: Listing) =>
       dialled.has(packetCidr(destination)) || dialled.has(socketOf(destination, destinationPort));
@@ -156,19 +179,15 @@ export class RouteResetter {
   }
 
   /** Before Linux 6.3 the entries outlast a reset, and would catch new connections from the same ports. */
-  async #forgetClosed(endings: readonly Ending[]): Promise<void> {
-    const groups = new Map<string, Connection>();
-    const unfinished = new Set<string>();
-    for (const ending of endings) {
-      const connection = connectionOf(ending);
-      const key = JSON.stringify(connection);
-      groups.set(key, connection);
-      if (!this.#resetter.isClosed(ending)) unfinished.add(key);
-    }
-    for (const [key, each] of groups) {
-      const narrowing = ["--reply-port-src", `${each.port}`];
-      if (!unfinished.has(key)) await forgetConnections(this.#options.conntrack, each, narrowing);
-    }
+  async #deleteClosed(stale: readonly StaleConnection[]): Promise<void> {
+    const keyOf = (entry: ConntrackEntry): string => connectionKey(connectionOf(entry));
+    const finished = new Set(stale.map(({ entry }) => keyOf(entry)));
+    for (const each of stale)
+      if (!this.#resetter.isClosed(each)) finished.delete(keyOf(each.entry));
+    if (finished.size === 0) return;
+    const { conntrack } = this.#options;
+    const isFinished = (entry: ConntrackEntry) => isRedirected(entry) && finished.has(keyOf(entry));
+    await conntrack.delete(await conntrack.list({ protocol: L4.tcp }, isFinished));
   }
 }
 
@@ -189,12 +208,16 @@ function listingOf(route: OutboundRoute): Listing {
   };
 }
 
-function endpointOf({ reply }: TcpEntry): string {
+function endpointOf({ reply }: ConntrackEntry): string {
   return socketOf(reply.source, reply.sourcePort);
 }
 
 /** True if this host is an endpoint for the port that a connection has dialled. */
-function listsHost({ endpoints }: Listing, { original }: TcpEntry, isOwn: AddressTest): boolean {
+function listsHost(
+  { endpoints }: Listing,
+  { original }: ConntrackEntry,
+  isOwn: AddressTest,
+): boolean {
   return endpoints.some(
     ({ address, servicePort }) => servicePort === original.destinationPort && isOwn(address),
   );
@@ -206,15 +229,4 @@ function isTcp({ protocol }: { readonly protocol: string }): boolean {
 
 function isSubset(some: ReadonlySet<string>, all: ReadonlySet<string>): boolean {
   return [...some].every((each) => all.has(each));
-}
-
-function connectionOf({ near, far }: Ending): Connection {
-  return {
-    protocol: L4.tcp,
-    caller: near.source,
-    dialled: near.destination,
-    dialledPort: near.destinationPort,
-    callee: far.source,
-    port: far.sourcePort,
-  };
 }

@@ -1,52 +1,56 @@
-/** Reads and ends tracked connections by their real ends. */
-import { PORT_L4 } from "../rules/l4-protocol.ts";
-import { type Connection, runConntrack } from "./conntrack.ts";
+/** Describes tracked connections by their real ends. */
+import type { Conntrack } from "./conntrack.ts";
+import type { ConntrackEntry } from "./entry.ts";
+import type { ConntrackFilter } from "./requests.ts";
 
-const ENTRY =
-  /^\S+\s+(\d+) .*?src=(\S+) dst=(\S+) (?:sport=\d+ dport=(\d+) )?.*?src=(\S+) dst=\S+(?: sport=(\d+))?/;
+/** The connections from one caller to one destination, from any source port. */
+export interface Connection {
+  /** The IP protocol number. */
+  readonly protocol: number;
+  readonly caller: string;
+  /** The destination before NAT. */
+  readonly dialled: string;
+  readonly dialledPort: number;
+  /** The destination after NAT. */
+  readonly callee: string;
+  /** Both ports are 0 for a protocol without ports. */
+  readonly port: number;
+}
 
-/** Longer than TCP retransmits, and than its default keepalive time. */
-const INVALID_FOR_S = 3 * 3600;
+export interface TrackedConnection extends Connection {
+  readonly entries: readonly ConntrackEntry[];
+}
 
-/** Parses `conntrack -L` output into distinct connections. */
-export function readConnections(text: string): Connection[] {
-  const found = new Map<string, Connection>();
-  for (const line of text.split("\n")) {
-    const fields = ENTRY.exec(line)?.slice(1);
-    if (fields === undefined) continue;
-    const [protocol, caller = "", dialled = "", dialledPort = 0, callee = "", port = 0] = fields;
-    const ports = { dialledPort: Number(dialledPort), port: Number(port) };
-    found.set(fields.join(), { protocol: Number(protocol), caller, dialled, callee, ...ports });
-  }
+const GRE = 47;
+
+export function connectionOf({ protocol, original, reply }: ConntrackEntry): Connection {
+  return {
+    protocol,
+    caller: original.source,
+    dialled: original.destination,
+    dialledPort: protocol === GRE ? 0 : original.destinationPort,
+    callee: reply.source,
+    port: protocol === GRE ? 0 : reply.sourcePort,
+  };
+}
+
+/** Returns a text that only equal connections share. */
+export function connectionKey(each: Connection): string {
+  return `${each.protocol} ${each.caller} ${each.dialled} ${each.dialledPort} ${each.callee} ${each.port}`;
+}
+
+/** Lists the distinct connections, so that a caller can decide once for all entries of each. */
+export async function listConnections(
+  conntrack: Conntrack,
+  filter: ConntrackFilter = {},
+): Promise<TrackedConnection[]> {
+  const found = new Map<string, Connection & { entries: ConntrackEntry[] }>();
+  await conntrack.scan(filter, (entry) => {
+    const connection = connectionOf(entry);
+    const key = connectionKey(connection);
+    const known = found.get(key);
+    if (known === undefined) found.set(key, { ...connection, entries: [entry] });
+    else known.entries.push(entry);
+  });
   return [...found.values()];
-}
-
-/**
- * Deletes the entries, so that the rules evaluate the next packet as a new connection of its sender.
- * `narrowing` has further filters of `conntrack`.
- */
-export async function forgetConnections(
-  command: readonly string[],
-  connection: Connection,
-  narrowing: readonly string[] = [],
-): Promise<void> {
-  await runConntrack(command, ["-D", ...filterOf(connection), ...narrowing], "deleted");
-}
-
-/**
- * Puts TCP entries back to the start of their handshake. The caller's segments are then invalid, so the
- * rules evaluate each of them: see `tcp_conntracks` in net/netfilter/nf_conntrack_proto_tcp.c.
- */
-export async function invalidateConnections(
-  command: readonly string[],
-  connection: Connection,
-): Promise<void> {
-  const change = ["--state", "SYN_SENT", "--timeout", `${INVALID_FOR_S}`];
-  await runConntrack(command, ["-U", ...filterOf(connection), ...change], "changed");
-}
-
-function filterOf({ protocol, caller, dialled, dialledPort, callee }: Connection): string[] {
-  const [name] = Object.entries(PORT_L4).find(([, number]) => number === protocol) ?? [];
-  const traffic = name === undefined ? [`${protocol}`] : [name, "--dport", `${dialledPort}`];
-  return ["-s", caller, "-d", dialled, "--reply-src", callee, "-p", ...traffic];
 }

@@ -1,149 +1,101 @@
-/** Lists and deletes the kernel's tracked connections. */
-
 import { AgentError } from "@ringwall/basics";
-import { runProgram } from "@ringwall/basics/run-program";
-import type { PortProtocolName, SocketProtocolName } from "@ringwall/wire";
-import { PORT_L4 } from "../rules/l4-protocol.ts";
-import { familyOf } from "../rules/protocol-match.ts";
-import { isClientPort } from "../rules/reversed.ts";
-import { deleteArguments, type PortlessFlow } from "./portless-flows.ts";
+import {
+  KernelError,
+  type Netns,
+  netnsOf,
+  type RequestSocket,
+  withSocket,
+} from "@ringwall/netlink";
+import { decodeEntry } from "./decode-entry.ts";
+import type { ConntrackEntry } from "./entry.ts";
+import {
+  type ConntrackFilter,
+  encodeDeletion,
+  encodeDumps,
+  encodeInvalidation,
+} from "./requests.ts";
 
-/** An established flow towards this host, as the input chain sees it. */
-export interface Flow {
-  readonly family: "ip" | "ip6";
-  readonly protocol: PortProtocolName;
-  readonly source: string;
-  readonly sourcePort: number;
-  readonly port: number;
-  /** The port that the caller dialled, if this host redirected the flow from there to `port`. */
-  readonly dialledPort?: number;
-  /** The port that the rules decide by, if a route led the flow from `port` to a published port. */
-  readonly hostPort?: number;
-}
-
-/** The connections from one caller to one destination, from any source port. */
-export interface Connection {
-  /** The IP protocol number. */
-  readonly protocol: number;
-  readonly caller: string;
-  /** The destination before NAT. */
-  readonly dialled: string;
-  readonly dialledPort: number;
-  /** The destination after NAT. */
-  readonly callee: string;
-  /** Both ports are 0 for a protocol without ports. */
-  readonly port: number;
-}
-
-const FAMILY_FLAGS = { ip: "ipv4", ip6: "ipv6" } as const;
-const PORT_PROTOCOLS: readonly PortProtocolName[] = ["tcp", "udp", "sctp"];
-const TIMEOUT_MS = 30_000;
-
-/** Like `readPortFlows`, for TCP and UDP only. */
-export function readFlows(
-  ...args: Parameters<typeof readPortFlows>
-): readonly (Flow & { readonly protocol: SocketProtocolName })[] {
-  return readPortFlows(...args).flatMap(({ protocol, ...flow }) =>
-    protocol === "sctp" ? [] : [{ ...flow, protocol }],
-  );
-}
+/** Even the smallest socket buffer holds an error for each request of a batch. */
+const BATCH_SIZE = 200;
 
 /**
- * Parses `conntrack -L` output into the flows that are inbound to `local` addresses. Each has its
- * original source and the port after NAT, or the dialled port if it is forwarded to another
- * machine.
- *
- * A connection that predates tracking looks outbound if this host sent the first tracked packet. A
- * TCP flow from a `listening` port is therefore treated as inbound, and one to a client's port that is
- * not listening as outbound. `routedPort` returns this host's port that a guest's route has picked.
+ * Lists and changes the kernel's tracked connections, over netlink. Calls may overlap, and let other work
+ * run. A failure rejects with `backend-unavailable`. An entry that has vanished is no failure.
  */
-export function readPortFlows(
-  text: string,
-  local: ReadonlySet<string>,
-  listening?: ReadonlySet<number>,
-  routedPort?: (connection: Connection) => number | undefined,
-): readonly Flow[] {
-  const flows: Flow[] = [];
-  for (const line of text.split("\n")) {
-    const protocol = PORT_PROTOCOLS.find((name) => line.startsWith(`${name} `));
-    const [, source = "", called = "", sourcePort, dialled] =
-      /src=(\S+) dst=(\S+) sport=(\d+) dport=(\d+)/.exec(line) ?? [];
-    const [, here = "", port] = /dport=\d+ .*?src=(\S+) dst=\S+ sport=(\d+)/.exec(line) ?? [];
-    if (protocol === undefined) continue;
-    const family = familyOf(source);
-    const flow = (from: string, fromPort?: string, to?: string): Flow => {
-      return { family, protocol, source: from, sourcePort: Number(fromPort), port: Number(to) };
-    };
-    if (!local.has(source)) {
-      const hostPort = routedPort?.({
-        protocol: PORT_L4[protocol],
-        caller: source,
-        dialled: called,
-        dialledPort: Number(dialled),
-        callee: here,
-        port: Number(port),
-      });
-      if (hostPort !== undefined) {
-        const arriving = local.has(here) ? { dialledPort: hostPort } : { hostPort };
-        flows.push({ ...flow(source, sourcePort, local.has(here) ? port : dialled), ...arriving });
-      } else if (local.has(here) && local.has(called) && dialled !== port) {
-        flows.push({ ...flow(source, sourcePort, port), dialledPort: Number(dialled) });
-      } else if (local.has(here)) {
-        const isUnserved = protocol === "tcp" && listening?.has(Number(port)) === false;
-        const isReversed = isUnserved && isClientPort(Number(port), Number(sourcePort));
-        if (!isReversed) flows.push(flow(source, sourcePort, port));
-      } else if (local.has(called)) flows.push(flow(source, sourcePort, dialled));
-    } else if (protocol === "tcp" && !local.has(here) && listening?.has(Number(sourcePort))) {
-      flows.push(flow(here, port, sourcePort));
+export class Conntrack {
+  readonly #netns: Netns;
+
+  /** Works in the network namespace in which the command `nft` runs. */
+  constructor(nft: readonly string[]) {
+    this.#netns = netnsOf(nft);
+  }
+
+  /** Passes each entry to `visit`. The kernel may repeat one if its neighbour vanishes meanwhile. */
+  scan(filter: ConntrackFilter, visit: (entry: ConntrackEntry) => void): Promise<void> {
+    const { protocol, status = 0 } = filter;
+    return this.#withSocket("listed", async (socket) => {
+      for (const request of encodeDumps(filter)) {
+        const isComplete = await socket.dump(request, (message) => {
+          const entry = decodeEntry(message);
+          const hasProtocol = protocol === undefined || entry.protocol === protocol;
+          if (hasProtocol && (entry.status & status) === status) visit(entry);
+        });
+        if (!isComplete) throw new KernelError("EINTR", "the listing was interrupted");
+      }
+    });
+  }
+
+  /** Returns the entries that pass `filter` and `isWanted`. The others take no memory. */
+  async list(
+    filter: ConntrackFilter = {},
+    isWanted: (entry: ConntrackEntry) => boolean = () => true,
+  ): Promise<ConntrackEntry[]> {
+    const entries: ConntrackEntry[] = [];
+    await this.scan(filter, (entry) => {
+      if (isWanted(entry)) entries.push(entry);
+    });
+    return entries;
+  }
+
+  /**
+   * Deletes entries, so that the rules evaluate the next packet as a new connection of its sender. A newer
+   * entry with the same tuple stays, unless the kernel has given it the same id.
+   */
+  delete(entries: readonly ConntrackEntry[]): Promise<void> {
+    return this.#change("deleted", entries, encodeDeletion);
+  }
+
+  /**
+   * Puts TCP entries back to the start of their handshake. The caller's segments are then invalid, so the
+   * rules evaluate each of them: see `tcp_conntracks` in net/netfilter/nf_conntrack_proto_tcp.c.
+   */
+  invalidate(entries: readonly ConntrackEntry[]): Promise<void> {
+    return this.#change("changed", entries, encodeInvalidation);
+  }
+
+  /** An entry that the kernel refuses does not stop the others. */
+  async #change(
+    action: string,
+    entries: readonly ConntrackEntry[],
+    encode: (entry: ConntrackEntry) => Buffer,
+  ): Promise<void> {
+    if (entries.length === 0) return;
+    await this.#withSocket(action, async (socket) => {
+      let refusal: KernelError | undefined;
+      for (let at = 0; at < entries.length; at += BATCH_SIZE) {
+        const { failures } = await socket.send(entries.slice(at, at + BATCH_SIZE).map(encode));
+        refusal ??= failures.find(({ error }) => error.errno !== "ENOENT")?.error;
+      }
+      if (refusal !== undefined) throw refusal;
+    });
+  }
+
+  async #withSocket(action: string, work: (socket: RequestSocket) => Promise<void>): Promise<void> {
+    try {
+      await withSocket("netfilter", this.#netns, work);
+    } catch (cause) {
+      const { code, message } = AgentError.from(cause, "backend-unavailable");
+      throw new AgentError(code, `tracked connections cannot be ${action}: ${message}`, { cause });
     }
   }
-  return flows;
-}
-
-/**
- * Returns the output of `conntrack -L` with `args`, for IPv4 and IPv6. Rejects with
- * `backend-unavailable` if conntrack is missing or fails.
- */
-export async function listFlows(
-  command: readonly string[],
-  args: readonly string[] = [],
-): Promise<string> {
-  const texts = await Promise.all(
-    Object.values(FAMILY_FLAGS).map((family) =>
-      runConntrack(command, ["-L", "-f", family, ...args]),
-    ),
-  );
-  return texts.join("\n");
-}
-
-/** Deletes a flow's conntrack entry, so that the rules evaluate its next packet. */
-export async function forgetFlow(command: readonly string[], flow: PortlessFlow): Promise<void> {
-  await runConntrack(command, deleteArguments(flow));
-}
-
-/** Deletes the conntrack entries of all connections from and to an address, also through NAT. */
-export async function forgetAddress(command: readonly string[], address: string): Promise<void> {
-  const family = FAMILY_FLAGS[familyOf(address)];
-  for (const end of ["--orig-src", "--reply-src"]) {
-    await runConntrack(command, ["-D", "-f", family, end, address], "deleted");
-  }
-}
-
-/** Runs conntrack and returns its output. `action` completes the error message. */
-export async function runConntrack(
-  command: readonly string[],
-  args: readonly string[],
-  action = "listed",
-): Promise<string> {
-  const [binary = "conntrack", ...rest] = command;
-  const fail = (why: string): never => {
-    const message = `established flows can't be ${action} (${why}): install conntrack`;
-    throw new AgentError("backend-unavailable", message);
-  };
-  const running = runProgram(binary, [...rest, ...args], "", TIMEOUT_MS);
-  const { ok, output, errorText } = await running.catch((error: Error) => fail(error.message));
-  // conntrack fails if the entry that it is asked to delete has expired in the meantime.
-  return ok || / 0 flow entries have been (?:deleted|updated)/.test(errorText)
-    ? output
-    : fail(errorText);
 }

@@ -1,13 +1,15 @@
-export { findLabelled } from "../netlink/labelled-connections.ts";
 export * from "./connections.ts";
+export { Conntrack } from "./conntrack.ts";
 export {
-  type Connection,
-  type Flow,
-  forgetAddress,
-  forgetFlow,
-  listFlows,
-  readFlows,
-  readPortFlows,
-} from "./conntrack.ts";
-export { type PortlessFlow, readPortlessFlows } from "./portless-flows.ts";
-export * from "./tcp-entries.ts";
+  CONNTRACK_STATUS,
+  type ConntrackEntry,
+  hasLabel,
+  isAnswered,
+  isOpenTcp,
+  isRedirected,
+  TCP_STATE,
+  type Tuple,
+} from "./entry.ts";
+export * from "./flows.ts";
+export * from "./portless-flows.ts";
+export type { ConntrackFilter } from "./requests.ts";

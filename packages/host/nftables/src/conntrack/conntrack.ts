@@ -1,11 +1,5 @@
 import { AgentError } from "@ringwall/basics";
-import {
-  KernelError,
-  type Netns,
-  netnsOf,
-  type RequestSocket,
-  withSocket,
-} from "@ringwall/netlink";
+import { KernelError, netnsOf, type RequestSocket, ReusedSocket } from "@ringwall/netlink";
 import { decodeEntry } from "./decode-entry.ts";
 import type { ConntrackEntry } from "./entry.ts";
 import {
@@ -23,11 +17,11 @@ const BATCH_SIZE = 200;
  * run. A failure rejects with `backend-unavailable`. An entry that has vanished is no failure.
  */
 export class Conntrack {
-  readonly #netns: Netns;
+  readonly #socket: ReusedSocket;
 
   /** Works in the network namespace in which the command `nft` runs. */
   constructor(nft: readonly string[]) {
-    this.#netns = netnsOf(nft);
+    this.#socket = new ReusedSocket("netfilter", netnsOf(nft));
   }
 
   /** Passes each entry to `visit`. The kernel may repeat one if its neighbour vanishes meanwhile. */
@@ -92,7 +86,7 @@ export class Conntrack {
 
   async #withSocket(action: string, work: (socket: RequestSocket) => Promise<void>): Promise<void> {
     try {
-      await withSocket("netfilter", this.#netns, work);
+      await this.#socket.use(work);
     } catch (cause) {
       const { code, message } = AgentError.from(cause, "backend-unavailable");
       throw new AgentError(code, `tracked connections cannot be ${action}: ${message}`, { cause });

@@ -1,11 +1,5 @@
 import { AgentError } from "@ringwall/basics";
-import {
-  type AlwaysAccept,
-  type Conntrack,
-  familyOf,
-  L4,
-  listConnections,
-} from "@ringwall/nftables";
+import { type AlwaysAccept, type Conntrack, familyOf, L4, listConnections, listEntriesOf } from "@ringwall/nftables";
 import type { WorkloadPolicy } from "@ringwall/wire";
 import { flowsToCut } from "./nftables-cut.ts";
 import type { OwnHostCalls } from "./own-host-calls.ts";
@@ -26,13 +20,12 @@ export async function endDeniedSockets(
     const mapped = (await listConnections(conntrack, { protocol: L4.udp })).flatMap((each) => {
       const port = calls.portOf(each);
       if (port === undefined || port === each.dialledPort) return [];
-      const { caller: source, entries } = each;
+      const source = each.caller;
       const family = familyOf(source);
-      return { family, protocol: "udp" as const, source, sourcePort: 0, port, entries };
+      return { family, protocol: "udp" as const, source, sourcePort: 0, port, connection: each };
     });
-    await conntrack.delete(
-      flowsToCut(policy, alwaysAccept, mapped).flatMap(({ entries }) => entries),
-    );
+    const denied = flowsToCut(policy, alwaysAccept, mapped).map(({ connection }) => connection);
+    await conntrack.delete(await listEntriesOf(conntrack, denied));
     return undefined;
   } catch (thrown) {
     if (!(thrown instanceof AgentError)) throw thrown;

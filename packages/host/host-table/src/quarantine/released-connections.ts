@@ -6,17 +6,7 @@
 import { addressBits } from "@ringwall/addresses";
 import { AgentError } from "@ringwall/basics";
 import { evaluateFlows } from "@ringwall/flow-recorder";
-import {
-  type AlwaysAccept,
-  type Connection,
-  type Conntrack,
-  DIRECTIONS,
-  type Direction,
-  DNS,
-  L4,
-  listConnections,
-  type TrackedConnection,
-} from "@ringwall/nftables";
+import { type AlwaysAccept, type Connection, type Conntrack, DIRECTIONS, type Direction, DNS, L4, listConnections, listEntriesOf } from "@ringwall/nftables";
 import { quarantineRole, rulesInOrder, withRules } from "@ringwall/rendered";
 import { EnforcementMode, FlowVerdict, type WorkloadPolicy } from "@ringwall/wire";
 import { withAddressRulesOnly } from "../backend/address-rules.ts";
@@ -90,9 +80,12 @@ export async function endDeniedConnections(
       inbound: tracked.filter(({ caller }) => !local.has(caller)),
     };
     for (const direction of DIRECTIONS) {
-      const denied = releases
-        .flatMap((each) => findDenied(each, direction, candidates[direction], ownHostCalls?.()))
-        .flatMap(({ entries }) => entries);
+      const denied = await listEntriesOf(
+        conntrack,
+        releases.flatMap((each) =>
+          findDenied(each, direction, candidates[direction], ownHostCalls?.()),
+        ),
+      );
       // After a deletion, the callee's next segment would count as a new outbound connection.
       const mustStay = (protocol: number) => direction === "inbound" && protocol === L4.tcp;
       await conntrack.invalidate(denied.filter(({ protocol }) => mustStay(protocol)));
@@ -108,9 +101,9 @@ export async function endDeniedConnections(
 function findDenied(
   { workload, addresses, from, to, spared }: Release,
   direction: Direction,
-  tracked: readonly TrackedConnection[],
+  tracked: readonly Connection[],
   ownHostCalls: OwnHostCalls | undefined,
-): TrackedConnection[] {
+): Connection[] {
   const isInbound = direction === "inbound";
   const dialledPortOf = (each: Connection) =>
     addresses.has(each.dialled) ? each.dialledPort : ownHostCalls?.portOf(each);

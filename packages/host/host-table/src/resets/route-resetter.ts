@@ -1,5 +1,5 @@
 import { packetCidr } from "@ringwall/addresses";
-import { AgentError } from "@ringwall/basics";
+import { AgentError, groupBy } from "@ringwall/basics";
 import {
   type Conntrack,
   type ConntrackEntry,
@@ -9,6 +9,7 @@ import {
   isOpenTcp,
   isRedirected,
   L4,
+  listEntriesOf,
   OWN_ENDPOINT_LABELS,
 } from "@ringwall/nftables";
 import { ownRoutes, quarantineRole } from "@ringwall/rendered";
@@ -180,14 +181,12 @@ export class RouteResetter implements DeferredOperation {
 
   /** Before Linux 6.3 the entries outlast a reset, and would catch new connections from the same ports. */
   async #deleteClosed(stale: readonly StaleConnection[]): Promise<void> {
-    const keyOf = (entry: ConntrackEntry): string => connectionKey(connectionOf(entry));
-    const finished = new Set(stale.map(({ entry }) => keyOf(entry)));
-    for (const each of stale)
-      if (!this.#resetter.isClosed(each)) finished.delete(keyOf(each.entry));
-    if (finished.size === 0) return;
+    const groups = groupBy(stale, ({ entry }) => connectionKey(connectionOf(entry)));
+    const finished = [...groups.values()]
+      .filter((group) => group.every((each) => this.#resetter.isClosed(each)))
+      .flatMap((group) => group.map(({ entry }) => connectionOf(entry)));
     const { conntrack } = this.#options;
-    const isFinished = (entry: ConntrackEntry) => isRedirected(entry) && finished.has(keyOf(entry));
-    await conntrack.delete(await conntrack.list({ protocol: L4.tcp }, isFinished));
+    await conntrack.delete(await listEntriesOf(conntrack, finished));
   }
 }
 

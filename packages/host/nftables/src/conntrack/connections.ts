@@ -17,10 +17,6 @@ export interface Connection {
   readonly port: number;
 }
 
-export interface TrackedConnection extends Connection {
-  readonly entries: readonly ConntrackEntry[];
-}
-
 const GRE = 47;
 
 export function connectionOf({ protocol, original, reply }: ConntrackEntry): Connection {
@@ -39,18 +35,28 @@ export function connectionKey(each: Connection): string {
   return `${each.protocol} ${each.caller} ${each.dialled} ${each.dialledPort} ${each.callee} ${each.port}`;
 }
 
-/** Lists the distinct connections, so that a caller can decide once for all entries of each. */
+/** Lists the distinct connections. It keeps no entries, because collecting so many would cause long pauses. */
 export async function listConnections(
   conntrack: Conntrack,
   filter: ConntrackFilter = {},
-): Promise<TrackedConnection[]> {
-  const found = new Map<string, Connection & { entries: ConntrackEntry[] }>();
+): Promise<Connection[]> {
+  const found = new Map<string, Connection>();
   await conntrack.scan(filter, (entry) => {
     const connection = connectionOf(entry);
     const key = connectionKey(connection);
-    const known = found.get(key);
-    if (known === undefined) found.set(key, { ...connection, entries: [entry] });
-    else known.entries.push(entry);
+    if (!found.has(key)) found.set(key, connection);
   });
   return [...found.values()];
+}
+
+/** Lists the entries of any number of connections at once. */
+export async function listEntriesOf(
+  conntrack: Conntrack,
+  connections: readonly Connection[],
+): Promise<ConntrackEntry[]> {
+  const protocol = connections[0]?.protocol;
+  if (protocol === undefined) return [];
+  const filter = connections.every((each) => each.protocol === protocol) ? { protocol } : {};
+  const keys = new Set(connections.map(connectionKey));
+  return conntrack.list(filter, (entry) => keys.has(connectionKey(connectionOf(entry))));
 }

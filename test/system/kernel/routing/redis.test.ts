@@ -1,6 +1,6 @@
 import { spawn } from "node:child_process";
 import { existsSync } from "node:fs";
-import { writeFile } from "node:fs/promises";
+import { readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { runTool } from "@ringwall/devenv";
@@ -166,6 +166,32 @@ kernelSuite("a route to the master of Redis", () => {
         await untilRoles();
       },
     );
+
+    it("shows the caller as DEGRADED while its resets fail, and retries without another push", async () => {
+      const [nft, fault] = [fleet.file("nft"), fleet.file("refusals")];
+      const script = `#!/bin/sh
+        [ "$*" = "-f -" ] && [ -e ${fault} ] || exec nft "$@"
+        input=$(cat)
+        case "$input" in *ringwall_reset*) echo >> ${fault}; echo "Cannot allocate memory" >&2; exit 1; esac
+        printf '%s\\n' "$input" | nft "$@"`;
+      await writeFile(nft, script, { mode: 0o755 });
+      await web.stopAgent();
+      web.startAgent({ args: ["--nft", nft] });
+      await untilRoles();
+      const writer = await startWriter();
+      await writeFile(fault, "");
+      await follow(master, replica);
+      await fleet.shows("get workloads", /web-1 .*DEGRADED/);
+      const refusals = async () => (await readFile(fault, "utf8")).length;
+      await eventually("eight attempts", refusals, (count) => count >= 8, DEADLINE_MS);
+      await writer.until("READONLY");
+      await rm(fault);
+      await writer.until(REFUSED);
+      await fleet.shows("get workloads", /web-1 .*SYNCED/);
+      expect(await web.agent.status()).toMatchObject({ driftCount: 0 });
+      await promote(master);
+      await untilRoles();
+    });
 
     it("follows ten switchovers, although both hosts then flap", async () => {
       const writer = await startWriter();

@@ -1,12 +1,5 @@
 import { AgentError } from "@ringwall/basics";
-import {
-  type AlwaysAccept,
-  type Flow,
-  familyOf,
-  forgetConnections,
-  listFlows,
-  readConnections,
-} from "@ringwall/nftables";
+import { type AlwaysAccept, type Conntrack, familyOf, L4, listConnections, listEntriesOf } from "@ringwall/nftables";
 import type { WorkloadPolicy } from "@ringwall/wire";
 import { flowsToCut } from "./nftables-cut.ts";
 import type { OwnHostCalls } from "./own-host-calls.ts";
@@ -17,21 +10,22 @@ import type { OwnHostCalls } from "./own-host-calls.ts";
  * such a socket (host-table/mapped-calls.ts). Returns the reason if it fails.
  */
 export async function endDeniedSockets(
-  conntrack: readonly string[],
+  conntrack: Conntrack,
   calls: OwnHostCalls | undefined,
   policy: WorkloadPolicy,
   alwaysAccept: readonly AlwaysAccept[],
 ): Promise<string | undefined> {
   if (!calls?.mapsUdp) return undefined;
   try {
-    for (const each of readConnections(await listFlows(conntrack, ["-p", "udp"]))) {
+    const mapped = (await listConnections(conntrack, { protocol: L4.udp })).flatMap((each) => {
       const port = calls.portOf(each);
-      if (port === undefined || port === each.dialledPort) continue;
+      if (port === undefined || port === each.dialledPort) return [];
       const source = each.caller;
-      const flow: Flow = { family: familyOf(source), protocol: "udp", source, sourcePort: 0, port };
-      if (flowsToCut(policy, alwaysAccept, [flow]).length > 0)
-        await forgetConnections(conntrack, each);
-    }
+      const family = familyOf(source);
+      return { family, protocol: "udp" as const, source, sourcePort: 0, port, connection: each };
+    });
+    const denied = flowsToCut(policy, alwaysAccept, mapped).map(({ connection }) => connection);
+    await conntrack.delete(await listEntriesOf(conntrack, denied));
     return undefined;
   } catch (thrown) {
     if (!(thrown instanceof AgentError)) throw thrown;

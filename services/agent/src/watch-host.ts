@@ -19,7 +19,7 @@ export function watchHost(
 ): void {
   if (platform() !== "linux" || signal.aborted) return;
   if (options.backend === "nftables" || (options.addresses === "" && options.estate === "")) {
-    const unwatch = watchNetwork(["ip"], {
+    const unwatch = watchNetwork(undefined, {
       // Node lists an interface's addresses only while the interface is up.
       parts: ["link", "address"],
       changed: addressesChanged,
@@ -27,11 +27,11 @@ export function watchHost(
       failed: (reason) =>
         telemetry.log.warn(
           { reason },
-          "address events are unavailable, so address changes are reported late; is Perl or iproute2 installed?",
+          "address events are unavailable, so address changes are reported late",
         ),
     });
     signal.addEventListener("abort", unwatch);
-    // A monitor that was already running reports no change from before this call.
+    // The monitor reports no change from before this call.
     addressesChanged();
   }
   if (options.backend === "nftables")

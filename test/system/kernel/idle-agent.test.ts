@@ -1,5 +1,5 @@
 /** What real agents do while nothing changes, and that they still notice a change afterwards. */
-import { readFile, writeFile } from "node:fs/promises";
+import { writeFile } from "node:fs/promises";
 import { eventually } from "@ringwall/testkit";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { runAsAdmin } from "../../support/cli/run-as-admin.ts";
@@ -41,18 +41,6 @@ kernelSuite("an idle agent", () => {
       DEADLINE_MS,
     );
 
-  async function killMonitor(kind: HostKind): Promise<void> {
-    const { pid } = hosts.host(kind).agent;
-    const children = (await readFile(`/proc/${pid}/task/${pid}/children`, "utf8")).match(/\d+/g);
-    const monitors: number[] = [];
-    for (const child of children ?? []) {
-      const command = await readFile(`/proc/${child}/cmdline`, "utf8").catch(() => "");
-      if (/\0network=\d+\0$/.test(command)) monitors.push(Number(child));
-    }
-    expect(monitors).toHaveLength(1);
-    for (const monitor of monitors) process.kill(monitor, "SIGKILL");
-  }
-
   beforeAll(async () => {
     const args = ["--drift-interval-ms", `${CHECK_MS}`, "--flow-interval-ms", `${READING_MS}`];
     hosts = await IdleHosts.open(args);
@@ -80,20 +68,14 @@ kernelSuite("an idle agent", () => {
     );
   });
 
-  it("reports a new address, also after its monitor was killed", async () => {
+  it("reports a new address", async () => {
     await hosts.host("plain").sh("ip address add 10.20.7.1/24 dev eth0");
     await shows("10.20.7.1", "get", "workloads", "plain", "--json");
-    await killMonitor("plain");
-    await hosts.host("plain").sh("ip address add 10.20.8.1/24 dev eth0");
-    await shows("10.20.8.1", "get", "workloads", "plain", "--json");
   });
 
-  it("reports a node's new route through its tunnel, also after its monitor was killed", async () => {
+  it("reports a node's new route through its tunnel", async () => {
     await hosts.host("pods").sh("ip route add 10.33.1.0/24 dev overlay");
     await shows("10.33.0.0/23", "get", "workloads", "pods", "--json");
-    await killMonitor("pods");
-    await hosts.host("pods").sh("ip route add 10.33.2.0/24 dev overlay");
-    await shows("10.33.0.0/22", "get", "workloads", "pods", "--json");
   });
 
   it("reports that a guest is masqueraded, and follows the guests file", async () => {

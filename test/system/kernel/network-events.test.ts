@@ -1,11 +1,13 @@
-/** A check reuses the listings of `ip` and `nft`, and must still find every change at once. */
+/** A check reuses the dumps of links and routes and the listings of `nft`, and must still find every change at once. */
+import { execFileSync } from "node:child_process";
 import type { NftablesGuestBackend } from "@ringwall/agent";
 import { inNetns } from "@ringwall/devenv";
-import { GUEST_TABLE, watchNetwork } from "@ringwall/nftables";
+import { GUEST_TABLE } from "@ringwall/nftables";
 import { eventually } from "@ringwall/testkit";
 import { GuestGapKind } from "@ringwall/wire";
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from "vitest";
 import { surveyDocker } from "../../../packages/host/guest-tables/src/gaps/docker-survey.ts";
+import { RequestSocket, typeOf } from "../../../packages/host/netlink/src/index.ts";
 import { ChildRecorder } from "../../support/kernel/child-recorder.ts";
 import { serve } from "../../support/kernel/echo-calls.ts";
 import { ADDRESSES, GuestLab } from "../../support/kernel/guest-lab.ts";
@@ -15,6 +17,14 @@ const [[ROUTED], [BRIDGED]] = [ADDRESSES.routed1, ADDRESSES.bridged1];
 /** A guest behind a link with a whole subnet. */
 const IN_SUBNET = "10.9.0.1";
 const NAT_CHAIN = "table ip other { chain out { type nat hook postrouting priority 100; }; }";
+
+/** Runs `work`, and counts its dumps by their RTM_GET types. */
+async function countDumps(work: () => Promise<unknown>) {
+  using dump = vi.spyOn(RequestSocket.prototype, "dump");
+  await work();
+  const count = (type: number) => dump.mock.calls.filter(([sent]) => typeOf(sent) === type).length;
+  return { links: count(18), addresses: count(22), neighbours: count(30) };
+}
 
 kernelSuite("checks that reuse listings", () => {
   let lab: GuestLab;
@@ -91,29 +101,24 @@ kernelSuite("checks that reuse listings", () => {
     expect(await check()).toContain(trace);
   });
 
-  it.each([
-    ["hangs", "SIGSTOP", 21],
-    ["was killed", "SIGKILL", 22],
-    ["was killed, and runs again", "SIGKILL", 23],
-  ] as const)("finds changes while the monitor %s", async (state, signal, number) => {
+  it("finds the changes whose events were lost", async () => {
     await becomeIdle(check);
-    const monitor = children.networkRelays.at(-1);
-    monitor?.kill(signal);
-    await lab.sh(
-      "node",
-      `ip link add vx${number} up type vxlan id ${number} dstport 84${number}`,
-      `ip address add 10.77.0.${number}/32 dev vx`,
-      `ip route add 10.79.${number}.0/24 via 10.1.0.${number} table 7`,
-      `nft flush chain ip other out`,
-      `nft add rule ip other out ip saddr ${number % 2 ? IN_SUBNET : ROUTED} masquerade`,
+    const routes = Array.from(
+      { length: 10_000 },
+      (_, at) => `blackhole 10.90.${at >> 8}.${at & 255}`,
     );
-    if (state.endsWith("again"))
-      await eventually("a new monitor", () => children.networkRelays.at(-1) !== monitor);
+    const commands = [
+      ...routes.map((route) => `route add ${route} table 8`),
+      "link add vx21 up type vxlan id 21 dstport 8421",
+      "address add 10.77.0.21/32 dev vx",
+      "route add 10.79.21.0/24 via 10.1.0.21 table 7",
+    ];
+    // This process reads nothing meanwhile, so the socket overflows.
+    execFileSync("ip", ["-n", lab.netns("node"), "-batch", "-"], {
+      input: `${commands.join("\n")}\n`,
+    });
     const found = await check();
-    const masqueraded = gap(number % 2 ? IN_SUBNET : ROUTED, GuestGapKind.MASQUERADED);
-    for (const trace of [`dport 84${number}`, `10.77.0.${number}`, `10.1.0.${number}`, masqueraded])
-      expect(found).toContain(trace);
-    await eventually("a new monitor", () => children.networkRelays.at(-1) !== monitor);
+    for (const trace of ["dport 8421", "10.77.0.21", "10.1.0.21"]) expect(found).toContain(trace);
   });
 
   it("lists everything again within five minutes", async () => {
@@ -122,10 +127,18 @@ kernelSuite("checks that reuse listings", () => {
     // The last check that comes before five minutes have passed.
     using _ = vi.spyOn(performance, "now").mockImplementation(() => now() + 270_000);
     const before = children.listings.length;
-    await check();
-    const listed = children.listings.slice(before).join("\n");
-    for (const listing of ["address show", "route show", "fdb show", "list chains"])
-      expect(listed).toContain(listing);
+    const dumps = await countDumps(check);
+    expect(children.listings.slice(before).join("\n")).toContain("list chains");
+    expect(dumps).toMatchObject({ links: 1, addresses: 1 });
+    expect(dumps.neighbours).toBeGreaterThan(0);
+  });
+
+  it("dumps no links, addresses or forwarding entries while nothing changes", async () => {
+    await eventually(
+      "a check without those dumps",
+      () => countDumps(() => backend.repairDrift()),
+      (dumps) => Object.values(dumps).every((count) => count === 0),
+    );
   });
 
   it("finds a new listener and a new rule of Docker, and otherwise reuses their listings", async () => {
@@ -152,17 +165,5 @@ kernelSuite("checks that reuse listings", () => {
     expect(await check()).toContain(trace);
     await lab.sh("node", "iptables-legacy -t nat -F");
     expect(await check()).not.toContain(trace);
-  });
-
-  it("gets events from `ip monitor` where the relay cannot run", async () => {
-    const changed = vi.fn();
-    const ip = inNetns(lab.netns("far"), ["sh", "-c", 'exec ip "$@"', "wrapper"]);
-    onTestFinished(watchNetwork(ip, { parts: ["address"], changed, delayMs: 0 }));
-    await eventually("the monitor listens", () => changed.mock.calls.length > 0);
-    let number = 0;
-    await eventually("an event", async () => {
-      await lab.sh("far", `ip address add 10.80.0.${++number}/32 dev lo`);
-      return changed.mock.calls.length > 1;
-    });
   });
 });

@@ -41,21 +41,19 @@ export function hostOnlyBridges({
   return new Set(routes.addressed.filter((name) => isPrivate(bridges.get(name))));
 }
 
-/** Returns the role of each bridge in `names`. Without `links`, its name decides. */
+/** Returns the role of each bridge, by name. */
 export function classifyBridges(
-  names: readonly string[],
-  links: readonly Link[] | undefined,
+  links: readonly Link[],
   { trustedUplinks }: Pick<RouteTable, "trustedUplinks">,
 ): Map<string, BridgeRole> {
-  const ports = links && groupBy(links, ({ master }) => master ?? "");
-  const roleOf = (name: string): BridgeRole => {
-    if (trustedUplinks.includes(name)) return "uplink";
-    return ports ? roleByPorts(ports.get(name) ?? []) : roleByName(name);
-  };
-  return new Map(names.map((name) => [name, roleOf(name)]));
+  const ports = groupBy(links, ({ master }) => master ?? "");
+  const roleOf = (name: string): BridgeRole =>
+    trustedUplinks.includes(name) ? "uplink" : roleByPorts(ports.get(name) ?? []);
+  const bridges = links.filter(({ kind }) => kind === "bridge");
+  return new Map(bridges.map(({ name }) => [name, roleOf(name)]));
 }
 
-/** Returns an interface's role without its routes, for a caller that cannot wait for `ip`. */
+/** Returns an interface's role without its routes, for a synchronous caller that may have no netlink. */
 export function readBridgeRole(name: string): BridgeRole {
   try {
     return roleByPorts(readdirSync(`${DEVICES}/${name}/brif`).flatMap(readPort));

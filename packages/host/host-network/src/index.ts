@@ -1,4 +1,5 @@
-export { forgetListings, listCached, watchNetwork } from "@ringwall/nftables";
+export { type Netns, netnsOf } from "@ringwall/netlink";
+export { ignoreLinkLocal, turnOnHairpin } from "./bridge-settings.ts";
 export {
   type BridgeRole,
   classifyBridges,
@@ -7,13 +8,19 @@ export {
   isPrivate,
   roleByName,
 } from "./bridges.ts";
-export { listWithIp, runIp } from "./ip-tool.ts";
+export { forgetListings, listCached } from "./events/listing-cache.ts";
+export { watchNetwork } from "./events/network-monitor.ts";
+export { watchNewLinks } from "./events/watch-new-links.ts";
 export { isGuestPort, type Link, listLinks, PORT_KINDS } from "./links.ts";
+export { listAllRoutes } from "./list-routes.ts";
+export { readLocalRoutes } from "./local-routes.ts";
+export { listForwarding, listNeighbours, type Solicitation, solicit } from "./neighbours.ts";
 export {
   BRIDGE_SWITCH,
   type HostNetwork,
   type InspectedNetwork,
   NetworkReader,
+  NO_NETWORK,
   type ReadHostFile,
   readLocalFile,
 } from "./network-reader.ts";
@@ -25,7 +32,9 @@ export {
   hasSourceAddress,
   interfaceAddresses,
   type ListInterfaces,
+  readInterfaceAddresses,
+  readRoutableAddresses,
 } from "./own-addresses.ts";
 export { RouteTable } from "./routes.ts";
+export type { Route } from "./rtnetlink/route-messages.ts";
 export type { HostSurvey, OpenTunnel, SideRoute } from "./survey.ts";
-export { watchNewLinks } from "./watch-new-links.ts";

@@ -1,6 +1,16 @@
-/** The host's interfaces, as `ip` lists them. */
-import { isJsonObject } from "@ringwall/nftables";
-import { listWithIp } from "./ip-tool.ts";
+/** The host's interfaces, with their addresses. */
+import { groupBy } from "@ringwall/basics";
+import { type Netns, withSocket } from "@ringwall/netlink";
+import { listCached } from "./events/listing-cache.ts";
+import { ADDRESS_DUMP } from "./rtnetlink/address-messages.ts";
+import { dumpFrom } from "./rtnetlink/dump.ts";
+import {
+  decodeLink,
+  encodeGetLink,
+  LINK_DUMP,
+  type LinkMessage,
+} from "./rtnetlink/link-messages.ts";
+import { send } from "./rtnetlink/send.ts";
 
 /** A network interface. */
 export interface Link {
@@ -41,35 +51,32 @@ export function isGuestPort({ kind, bridge, hasLocalPeer }: Link): boolean {
 }
 
 /** Lists the host's interfaces. `isPromiscuous` may be minutes old: see `NetworkReader.inspect`. */
-export async function listLinks(ip: readonly string[]): Promise<Link[]> {
-  return (await listWithIp(ip, "-details address show", "links")).map(readLink);
+export function listLinks(netns: Netns): Promise<readonly Link[]> {
+  const run = () => dumpLinks(netns);
+  return listCached({ netns, key: "links", parts: ["link", "address"], run });
 }
 
-function readLink(listed: Readonly<Record<string, unknown>>): Link {
-  const { ifname, ifindex, linkinfo, master, flags, promiscuity, link_netnsid, addr_info } = listed;
-  const objectOf = (value: unknown) => (isJsonObject(value) ? value : {});
-  const { info_kind = "", info_data, info_slave_kind, info_slave_data } = objectOf(linkinfo);
-  const { port, remote, no_linklocal_learn } = objectOf(info_data);
-  const has = (flag: string) => Array.isArray(flags) && flags.includes(flag);
-  const bridge = info_slave_kind === "bridge" ? String(master) : undefined;
-  const addresses = (Array.isArray(addr_info) ? addr_info : []).map(objectOf);
-  return {
-    name: String(ifname),
-    index: Number(ifindex),
-    kind: String(info_kind),
-    bridge: has("LOWER_UP") ? bridge : undefined,
-    isPromiscuous: Number(promiscuity) > 0,
-    isHairpin: objectOf(info_slave_data).hairpin === true,
-    master: bridge,
-    hasLocalPeer: info_kind === "veth" && link_netnsid === undefined,
-    isUp: has("UP"),
-    ignoresLinkLocal: no_linklocal_learn === 1,
-    udpPort: typeof port === "number" ? port : undefined,
-    remote: typeof remote === "string" ? remote : undefined,
-    addresses: addresses.flatMap(({ local, prefixlen, scope }) =>
-      typeof local === "string"
-        ? { address: local, length: Number(prefixlen), isGlobal: scope === "global" }
-        : [],
-    ),
-  };
+/** Asks the kernel for these links, and returns by index those that still exist. */
+export async function readLinksAgain(
+  netns: Netns,
+  links: readonly Link[],
+): Promise<ReadonlyMap<number, LinkMessage>> {
+  const requests = links.map(({ index }) => encodeGetLink(index));
+  const { items, errors } = await send(netns, requests, (reply) => [decodeLink(reply)]);
+  const error = errors.find(({ errno }) => errno !== "ENODEV");
+  if (error !== undefined) throw error;
+  return new Map(items.map((link) => [link.index, link]));
+}
+
+function dumpLinks(netns: Netns): Promise<Link[]> {
+  return withSocket("route", netns, async (socket) => {
+    const links = await dumpFrom(socket, LINK_DUMP);
+    const addresses = groupBy(await dumpFrom(socket, ADDRESS_DUMP), ({ link }) => link);
+    const names = new Map(links.map(({ index, name }) => [index, name]));
+    return links.map(({ bridgeIndex, hasCarrier, filters: _, ...link }) => {
+      const master = bridgeIndex === undefined ? undefined : names.get(bridgeIndex);
+      const own = (addresses.get(link.index) ?? []).map(({ link: _, ...address }) => address);
+      return { ...link, master, bridge: hasCarrier ? master : undefined, addresses: own };
+    });
+  });
 }

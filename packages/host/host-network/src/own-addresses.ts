@@ -1,9 +1,9 @@
-/** The host's own addresses. These readers are synchronous, and need no program. */
+/** The host's own addresses. These readers are synchronous, and need no netlink. */
 import { existsSync } from "node:fs";
 import { networkInterfaces, platform } from "node:os";
 import { packetCidr, interfaceAddresses as routableAddresses } from "@ringwall/addresses";
-import { readLocalRoutes } from "@ringwall/nftables";
 import { type BridgeRole, isPrivate, readBridgeRole, roleByName } from "./bridges.ts";
+import { readLocalRoutes } from "./local-routes.ts";
 
 /** Returns the host's addresses by interface, as `os.networkInterfaces` does. */
 export type ListInterfaces = () => NodeJS.Dict<readonly { readonly address: string }[]>;
@@ -17,6 +17,21 @@ export function interfaceAddresses(list: ListInterfaces = networkInterfaces): re
     .map(({ address }) => address);
 }
 
+/** Returns the addresses that peers can see, with their prefix lengths. */
+export function readRoutableAddresses(): readonly string[] {
+  return routableAddresses(networkInterfaces());
+}
+
+/** Returns each address with its interface, apart from link-local IPv6 addresses. */
+export function readInterfaceAddresses(): { readonly address: string; readonly device: string }[] {
+  return Object.entries(networkInterfaces()).flatMap(([label, entries = []]) =>
+    entries
+      .filter(({ scopeid }) => !scopeid)
+      // An IPv4 address may have a label such as `eth0:1`.
+      .map(({ address }) => ({ address, device: label.replace(/:.*/, "") })),
+  );
+}
+
 /**
  * Returns a function that reads this host's addresses. Node omits interfaces without a carrier, so
  * a previously seen address is kept for as long as the kernel has it. Otherwise peers would block a
@@ -25,7 +40,7 @@ export function interfaceAddresses(list: ListInterfaces = networkInterfaces): re
 export function createAddressReader(): () => readonly string[] {
   let former: readonly string[] = [];
   return () => {
-    const found = routableAddresses(networkInterfaces());
+    const found = readRoutableAddresses();
     const missing = former.filter((address) => !found.includes(address));
     former = [...found, ...(platform() === "linux" ? missing.filter(isLocalAddress) : [])].sort();
     return former;

@@ -1,22 +1,36 @@
 import { expect, it } from "vitest";
-import { RouteTable } from "./routes.ts";
+import { type Route, RouteTable } from "./index.ts";
 
-/** Returns a line of /proc/net/ipv6_route for a prefix below fd44::/16. */
-function route(group: string, length: number, flags: string): string {
-  const none = "0".repeat(32);
-  const target = `fd44${group}`.padEnd(32, "0");
-  return `${target} ${length.toString(16)} ${none} 00 ${none} 00000400 00000001 00000000 ${flags} eth0`;
+const LINKS = ["lo", "eth0", "eth1"].map((name, at) => ({ name, index: at + 1 }));
+
+function route(prefix: string, fields: Partial<Route> = {}): Route {
+  const plain = { table: 254, link: 2, hasGateway: true, gateway: undefined, isAdvertised: false };
+  return { ...plain, prefix, ...fields };
 }
 
 it.each([
-  ["a part of it is routed through a gateway", route("00010040", 122, "00000003"), true],
-  ["a part of it is attached", route("00010040", 122, "00000001"), false],
-  ["only another network is routed through a gateway", route("0002", 64, "00000003"), false],
-  ["a wider prefix is routed through a gateway", route("0000", 16, "00000003"), false],
-  ["a guest has advertised a route into it", route("00010040", 122, "00840003"), false],
-])("tells whether a network is foreign if %s", (_, line, isForeign) => {
-  const routes = new RouteTable({ ip6: line });
+  ["a part of it is routed through a gateway", route("fd44:1:40::/122"), true],
+  ["a part of it is attached", route("fd44:1:40::/122", { hasGateway: false }), false],
+  ["only another network is routed through a gateway", route("fd44:2::/64"), false],
+  ["a wider prefix is routed through a gateway", route("fd44::/16"), false],
+  [
+    "a guest has advertised a route into it",
+    route("fd44:1:40::/122", { isAdvertised: true }),
+    false,
+  ],
+])("tells whether a network is foreign if %s", (_, listed, isForeign) => {
+  const routes = new RouteTable([listed], LINKS);
   const networks = ["fd44:1::/32", "10.244.1.0/24", "not a prefix"];
   const found = networks.filter((network) => routes.hasRemotePart(network));
   expect(found).toEqual(isForeign ? ["fd44:1::/32"] : []);
+});
+
+it("counts every next hop of a default route as an uplink", () => {
+  const routes = [route("0.0.0.0/0"), route("0.0.0.0/0", { link: 3 })];
+  expect(new RouteTable(routes, LINKS).trustedUplinks).toEqual(["eth0", "eth1"]);
+});
+
+it("ignores routes through loopback or a vanished link, and to IPv4-mapped addresses", () => {
+  const routes = [route("::/0", { link: 1 }), route("::/0", { link: 9 }), route("::ffff:0:0/96")];
+  expect(new RouteTable(routes, LINKS).uplinks).toEqual([]);
 });

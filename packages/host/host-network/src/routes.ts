@@ -1,27 +1,16 @@
-/** The host's routes. They come from /proc, which needs no program and so delays no starting pod. */
-import { containsPrefix, type Prefix, parsePrefix, toPrefix } from "@ringwall/addresses";
+/** Answers questions about the host's routes. */
+import { containsPrefix, isIpv6, type Prefix, parsePrefix } from "@ringwall/addresses";
+import type { Link } from "./links.ts";
+import type { Route as ListedRoute } from "./rtnetlink/route-messages.ts";
 import type { SideRoute } from "./survey.ts";
 
-interface Route extends Prefix {
+interface Route extends Prefix, Pick<ListedRoute, "hasGateway" | "isAdvertised"> {
   readonly device: string;
-  /** The RTF_ flags of linux/route.h and linux/ipv6_route.h. */
-  readonly flags: number;
 }
 
-const RTF_GATEWAY = 0x2;
-const RTF_REJECT = 0x200;
-const RTF_ADDRCONF = 0x4_0000;
-const RTF_ANYCAST = 0x10_0000;
-const RTF_LOCAL = 0x8000_0000;
 /** Interface names that are safe in an nft string and in a path. */
 const DEVICE_NAME = /^\w[\w.@+-]*$/;
 const LINK_SCOPE = parsePrefix("fe00::/7");
-
-/** The texts of /proc/net/route and /proc/net/ipv6_route. */
-export interface RouteFiles {
-  readonly ip?: string | undefined;
-  readonly ip6?: string | undefined;
-}
 
 /** The most specific route to an address. */
 export interface FoundRoute {
@@ -47,17 +36,21 @@ export class RouteTable {
   readonly #subnets: readonly Route[];
   readonly #hostRoutes: ReadonlyMap<string, Route>;
 
-  /** For IPv4, /proc has only the main table, so `side` adds the routes of the others. */
-  constructor(files: RouteFiles, side: readonly SideRoute[] = []) {
-    const listed = parseRoutes(files);
+  /** For IPv4, `main` has only the main table, so `side` adds the routes of the others. */
+  constructor(
+    main: readonly ListedRoute[],
+    links: readonly Pick<Link, "index" | "name">[],
+    side: readonly SideRoute[] = [],
+  ) {
+    const listed = parseRoutes(main, links);
     const added = side.flatMap(({ device, prefix = "" }) => {
       const parsed = parsePrefix(prefix);
-      return parsed ? { ...parsed, device, flags: 0 } : [];
+      return parsed ? { ...parsed, device, hasGateway: false, isAdvertised: false } : [];
     });
     const routes = [...listed, ...added].sort((a, b) => b.length - a.length);
     const defaults = routes.filter(({ length }) => length === 0);
     this.uplinks = devicesOf(defaults);
-    this.trustedUplinks = devicesOf(defaults.filter(({ flags }) => (flags & RTF_ADDRCONF) === 0));
+    this.trustedUplinks = devicesOf(defaults.filter(({ isAdvertised }) => !isAdvertised));
     this.gatewayLinks = devicesOf(listed.filter(isRemote)).filter(
       (each) => !this.trustedUplinks.includes(each),
     );
@@ -103,62 +96,28 @@ export class RouteTable {
   }
 }
 
-function parseRoutes({ ip = "", ip6 = "" }: RouteFiles): Route[] {
-  const rows = (text: string) =>
-    text.split("\n").flatMap((line) => (line.trim() === "" ? [] : [line.trim().split(/\s+/)]));
-  const routes = [...rows(ip).slice(1).map(parseRoute4), ...rows(ip6).map(parseRoute6)];
-  return routes.filter(
-    ({ device, flags }) =>
-      DEVICE_NAME.test(device) &&
-      device !== "lo" &&
-      (flags & (RTF_REJECT | RTF_LOCAL | RTF_ANYCAST)) === 0,
-  );
-}
-
-function parseRoute4([
-  device = "",
-  target = "0",
-  ,
-  flags = "0",
-  ,
-  ,
-  ,
-  mask = "0",
-]: string[]): Route {
-  // The kernel prints the bytes of an address as one number in the host's byte order.
-  const bytes = Uint32Array.of(Number.parseInt(target, 16));
-  const address = BigInt(new DataView(bytes.buffer).getUint32(0));
-  const length = Number.parseInt(mask, 16).toString(2).replaceAll("0", "").length;
-  return { ...toPrefix(address, length, 32), device, flags: Number.parseInt(flags, 16) };
-}
-
-function parseRoute6([
-  target = "0",
-  bits = "0",
-  ,
-  ,
-  ,
-  ,
-  ,
-  ,
-  flags = "0",
-  device = "",
-]: string[]): Route {
-  const length = Number.parseInt(bits, 16);
-  return {
-    ...toPrefix(BigInt(`0x${target}`), length, 128),
-    device,
-    flags: Number.parseInt(flags, 16),
-  };
+function parseRoutes(
+  routes: readonly ListedRoute[],
+  links: readonly Pick<Link, "index" | "name">[],
+): Route[] {
+  const usable = links.filter(({ name }) => DEVICE_NAME.test(name) && name !== "lo");
+  const devices = new Map(usable.map(({ index, name }) => [index, name]));
+  return routes.flatMap(({ prefix, link, hasGateway, isAdvertised }) => {
+    const [device, parsed] = [devices.get(link), parsePrefix(prefix)];
+    // An IPv4-mapped prefix is parsed as IPv4, but its route carries no IPv4 packet.
+    if (device === undefined || parsed?.bits !== (isIpv6(prefix) ? 128 : 32)) return [];
+    const { first, last, bits, length } = parsed;
+    return { first, last, bits, length, device, hasGateway, isAdvertised };
+  });
 }
 
 /** A guest could cause a route with a router advertisement, or a host route with a redirect. */
 function isRemote(route: Route): boolean {
-  return (route.flags & (RTF_GATEWAY | RTF_ADDRCONF)) === RTF_GATEWAY && !isHostRoute(route);
+  return route.hasGateway && !route.isAdvertised && !isHostRoute(route);
 }
 
-function isDirect({ flags, length }: Route): boolean {
-  return (flags & RTF_GATEWAY) === 0 && length > 0;
+function isDirect({ hasGateway, length }: Route): boolean {
+  return !hasGateway && length > 0;
 }
 
 function isHostRoute({ length, bits }: Prefix): boolean {

@@ -1,10 +1,12 @@
-/** Reads with `ip` what /proc does not show: the host's tunnels, and its other routing tables. */
+/** Reads the host's tunnels, and its other routing tables. */
 
 import { toCidrs } from "@ringwall/addresses";
-import { isJsonObject } from "@ringwall/nftables";
+import type { Netns } from "@ringwall/netlink";
 import { isLinkText } from "@ringwall/wire";
-import { listWithIp } from "./ip-tool.ts";
-import type { Link } from "./links.ts";
+import { type Link, listLinks } from "./links.ts";
+import { listAllRoutes } from "./list-routes.ts";
+import { listForwarding } from "./neighbours.ts";
+import { type Route as ListedRoute, MAIN_TABLE } from "./rtnetlink/route-messages.ts";
 
 /** An interface that takes the inner packet out of any outer one, without asking who sent it. */
 export interface OpenTunnel {
@@ -51,26 +53,26 @@ interface Route extends SideRoute {
   readonly gateway: string | undefined;
 }
 
-/** `ip` and `bridge` are the commands that run those programs. Rejects if either fails. */
-export async function surveyHost(
-  all: readonly Link[],
-  { ip, bridge }: Readonly<Record<"ip" | "bridge", readonly string[]>>,
-): Promise<HostSurvey> {
+/** Rejects if netlink fails. */
+export async function surveyHost(netns: Netns): Promise<HostSurvey> {
+  const all = await listLinks(netns);
   const links = all.filter(({ name, isUp }) => isUp && isLinkText(name));
-  const routes = (await listWithIp(ip, "route show table all", "routes")).flatMap(readRoute);
+  const names = new Map(all.map(({ index, name }) => [index, name]));
+  const routes = (await listAllRoutes(netns)).flatMap((route) => readRoute(route, names));
   const kinds = new Map(links.map(({ name, kind }) => [name, kind]));
   const tunnels = links.flatMap(tunnelOf);
   const peers: unknown[] = [];
-  for (const { name, kind, remote } of links.filter((link) => tunnelOf(link).length > 0)) {
-    const entries = kind === "vxlan" ? await listWithIp(bridge, `fdb show dev ${name}`, "fdb") : [];
-    peers.push(remote, ...entries.map(({ dst }) => dst));
+  for (const { index, kind, remote } of links.filter((link) => tunnelOf(link).length > 0)) {
+    const entries = kind === "vxlan" ? await listForwarding(netns, index) : [];
+    peers.push(remote, ...entries.map((entry) => entry.remote));
   }
   if (tunnels.length > 0) peers.push(...gatewaysOf(routes, kinds));
   const sideRoutes = routes.flatMap(({ gateway, ...route }) => {
     const kind = kinds.get(route.device);
     const leadsToGuest = gateway === undefined && GUEST_KINDS.includes(kind ?? "");
     const isUplink = route.prefix === undefined && kind !== undefined && kind !== "bridge";
-    return route.table !== "" && (route.prefix === undefined ? isUplink : leadsToGuest)
+    return route.table !== String(MAIN_TABLE) &&
+      (route.prefix === undefined ? isUplink : leadsToGuest)
       ? route
       : [];
   });
@@ -101,15 +103,12 @@ function gatewaysOf(routes: readonly Route[], kinds: ReadonlyMap<string, string>
 }
 
 /** A guest could cause a route with a router advertisement, so those do not count. */
-function readRoute(listed: Readonly<Record<string, unknown>>): Route[] {
-  const { type, protocol, dst, table = "", nexthops } = listed;
-  const [prefix] = toCidrs([dst]);
-  const isUsable = dst === "default" || (prefix !== undefined && !prefix.startsWith("fe80:"));
-  if (type !== undefined || protocol === "ra" || !isUsable) return [];
-  return (Array.isArray(nexthops) ? nexthops : [listed]).filter(isJsonObject).map((hop) => ({
-    table: String(table),
-    device: String(hop.dev),
-    prefix,
-    gateway: typeof hop.gateway === "string" ? hop.gateway : undefined,
-  }));
+function readRoute(
+  { table: number, prefix, link, gateway, isAdvertised }: ListedRoute,
+  names: ReadonlyMap<number, string>,
+): Route[] {
+  const [table, device] = [String(number), names.get(link)];
+  if (device === undefined || isAdvertised || prefix.startsWith("fe80:")) return [];
+  if (prefix.endsWith("/0")) return [{ table, device, prefix: undefined, gateway }];
+  return toCidrs([prefix]).map((cidr) => ({ table, device, prefix: cidr, gateway }));
 }

@@ -2,7 +2,7 @@
 import { get } from "node:http";
 import { text } from "node:stream/consumers";
 import { addressBits, packetCidr, prefixMatcher } from "@ringwall/addresses";
-import { listLinks, listWithIp } from "@ringwall/host-network";
+import { listAllRoutes, listLinks, type Netns, type Route } from "@ringwall/host-network";
 import { FAMILIES, familyOf } from "@ringwall/nftables";
 import type { NodeNetwork, Tunnel } from "@ringwall/wire";
 
@@ -14,16 +14,17 @@ const TIMEOUT_MS = 3000;
 /** Never rejects. What cannot be read stays as it was in `former`. */
 export async function inspectNodeNetwork(former: NodeNetwork): Promise<NodeNetwork> {
   return {
-    tunnels: await readTunnels(["ip"]).catch(() => former.tunnels),
+    tunnels: await readTunnels(undefined).catch(() => former.tunnels),
     bridges: await readBridges().catch(() => former.bridges),
     masqueradesServices: await readMasqueradeAll().catch(() => former.masqueradesServices),
   };
 }
 
 /** Lists the tunnels that have both a route and an address. */
-export async function readTunnels(ip: readonly string[]): Promise<Tunnel[]> {
+export async function readTunnels(netns: Netns): Promise<Tunnel[]> {
   const tunnels: Tunnel[] = [];
-  for (const link of await listLinks(ip)) {
+  let routes: readonly Route[] | undefined;
+  for (const link of await listLinks(netns)) {
     if (!link.isUp || !TUNNEL_KINDS.includes(link.kind)) continue;
     const kind = link.kind === "vxlan" ? `vxlan/${link.udpPort}` : link.kind;
     const addresses = (link.addresses ?? []).flatMap((each) => (each.isGlobal ? each.address : []));
@@ -31,16 +32,12 @@ export async function readTunnels(ip: readonly string[]): Promise<Tunnel[]> {
     for (const family of FAMILIES) {
       const source = addresses.find((each) => familyOf(each) === family);
       if (source === undefined) continue;
-      const flag = family === "ip" ? "-4" : "-6";
-      const routes = await listWithIp(
-        ip,
-        `${flag} route show table all type unicast dev ${link.name}`,
-        "routes",
-      );
+      routes ??= await listAllRoutes(netns);
       const targets = routes
-        .map(({ dst }) => String(dst))
-        .filter((dst) => !/^(default|fe80:)/.test(dst));
-      if (targets.some((each) => each !== source))
+        .filter((route) => route.link === link.index && familyOf(route.prefix) === family)
+        .map(({ prefix }) => prefix)
+        .filter((prefix) => !/^fe80:|\/0$/.test(prefix));
+      if (targets.some((each) => each !== `${source}/${addressBits(source)}`))
         tunnels.push({ kind, source, prefix: coveringPrefix(source, targets) });
     }
   }
@@ -48,7 +45,7 @@ export async function readTunnels(ip: readonly string[]): Promise<Tunnel[]> {
 }
 
 async function readBridges(): Promise<string[]> {
-  return (await listLinks(["ip"]))
+  return (await listLinks(undefined))
     .flatMap(({ kind, isUp, addresses = [] }) => (kind === "bridge" && isUp ? addresses : []))
     .filter(({ isGlobal }) => isGlobal)
     .map(({ address, length }) => packetCidr(`${address}/${length}`));

@@ -1,8 +1,8 @@
 import { randomBytes } from "node:crypto";
 import { createSocket, type Socket } from "node:dgram";
 import { once } from "node:events";
-import { networkInterfaces } from "node:os";
-import { parseIp } from "@ringwall/addresses";
+import { isIpv6, parseIp } from "@ringwall/addresses";
+import { readInterfaceAddresses } from "@ringwall/host-network/own-addresses";
 import { COMMAND_BYTES, OFFSETS, OPERATIONS, SECRET_BYTES } from "../kernel/commands.ts";
 
 /**
@@ -53,9 +53,7 @@ export class CommandSender {
 
 /** Any local address is routed through loopback, which helps on a host without `::1`. */
 function localIpv6(): string | undefined {
-  return Object.values(networkInterfaces())
-    .flat()
-    .find((each) => each?.family === "IPv6" && each.scopeid === 0)?.address;
+  return readInterfaceAddresses().find(({ address }) => isIpv6(address))?.address;
 }
 
 async function connectToItself(type: "udp4" | "udp6", address: string): Promise<Socket> {

@@ -15,15 +15,17 @@ async function gapsOf(links: string, length: number, isPod: boolean, seenOn?: st
     const [name = "", kind = "", bridge] = text.split(":");
     return { name, kind, bridge, index, isPromiscuous: false };
   });
-  const route = (bits: number, flags: number, device = "") =>
-    `${"fd".padEnd(31, "0")}1 ${bits.toString(16)} 0 0 0 0 0 0 ${flags} ${device}\n`;
-  const table = route(0, 3, "eth0") + route(length, 1, parsed[0]?.name);
+  const plain = { table: 254, gateway: undefined, isAdvertised: false };
+  const routes = [
+    { ...plain, prefix: "::/0", link: parsed.length - 1, hasGateway: true },
+    { ...plain, prefix: `${FIRST}/${length}`, link: 0, hasGateway: false },
+  ];
   const guests = new Map(
     [FIRST, SECOND].map((holder) => [holder, { holder, isPod, isClosed: true }]),
   );
   const gaps = findLinkGaps(guests, {
     links: new Map(parsed.map((link) => [link.name, link])),
-    routes: new RouteTable({ ip6: table }),
+    routes: new RouteTable(routes, parsed),
     bridgeOf: (address) => (address === FIRST ? seenOn : undefined),
     filtering: { ip: [], ip6: parsed.map(({ name }) => name) },
   });

@@ -3,23 +3,27 @@ import { expect, it } from "vitest";
 import { parseLegacyHook } from "./legacy-nat.ts";
 import { findLocality } from "./local-addresses.ts";
 
+const PLAIN = { table: 254, gateway: undefined, isAdvertised: false };
 /** A default route on eth0, and 172.18.0.0/16 on br0. */
-const ROUTES = `Iface Destination Gateway Flags RefCnt Use Metric Mask
-eth0 00000000 0100000A 0003 0 0 0 00000000
-br0 000012AC 00000000 0001 0 0 0 0000FFFF`;
+const ROUTES = new RouteTable(
+  [
+    { ...PLAIN, prefix: "0.0.0.0/0", link: 0, hasGateway: true },
+    { ...PLAIN, prefix: "172.18.0.0/16", link: 1, hasGateway: false },
+  ],
+  ["eth0", "br0"].map((name, index) => ({ name, index })),
+);
 const OWN = "-A POSTROUTING -s 172.18.0.0/16";
 const DOCKER = `${OWN} ! -o br0 -j MASQUERADE`;
 
 async function localityUnder(rules: string[], port = "veth", address = "172.18.0.2") {
   const link = (name: string, kind: string, master?: string) => ({ name, kind, master }) as Link;
   const saved = ["*nat", ":POSTROUTING ACCEPT", ":INNER -", ...rules, "COMMIT"].join("\n");
-  const routes = new RouteTable({ ip: ROUTES });
   const links = [link("br0", "bridge"), link("port0", port, "br0")];
   return findLocality(address, {
     hooks: [parseLegacyHook("ip", saved)],
-    routes,
+    routes: ROUTES,
     links,
-    bridges: classifyBridges(["br0"], links, routes),
+    bridges: classifyBridges(links, ROUTES),
   });
 }
 

@@ -51,7 +51,7 @@ export async function findLocality(address: string, host: HostNat): Promise<Loca
 /** True if the link's only way out is the host. A bridge with a NIC or a tunnel spans machines. */
 function isPrivateLink(device: string, isHostRoute: boolean, host: HostNat): boolean {
   if (host.routes.uplinks.includes(device)) return false;
-  const kind = host.links?.find(({ name }) => name === device)?.kind ?? "";
+  const kind = host.links.find(({ name }) => name === device)?.kind ?? "";
   return isPrivate(host.bridges.get(device)) || (isHostRoute && GUEST_LINKS.has(kind));
 }
 

@@ -1,4 +1,5 @@
-import { listCached, type NftRun, runNft } from "@ringwall/nftables";
+import { listCached, netnsOf } from "@ringwall/host-network";
+import { type NftRun, runNft } from "@ringwall/nftables";
 
 /** nft starts a listing again after any transaction, so on a busy host it may never end (ADR 21). */
 const LISTING_LIMIT_MS = 5000;
@@ -35,8 +36,8 @@ export function createTimedRunner(): RunListing {
     readVersion === undefined
       ? run(command, args)
       : listCached({
-          command,
-          args,
+          netns: netnsOf(command),
+          key: JSON.stringify([command, args]),
           parts: ["link"],
           readVersion,
           run: () => run(command, args),

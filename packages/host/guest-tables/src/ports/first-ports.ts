@@ -34,7 +34,7 @@ export class FirstPorts {
   possiblePorts(
     bindings: Bindings,
     placements: readonly Placement[],
-    { links = [], routes, bridges }: HostNetwork,
+    { links, routes, bridges }: HostNetwork,
   ): Map<string, number[]> {
     const placed = new Set(placements.map(({ address }) => address));
     const owned = new Set(placements.map(({ port }) => port));

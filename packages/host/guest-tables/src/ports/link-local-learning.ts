@@ -1,5 +1,4 @@
-import type { Link } from "@ringwall/host-network";
-import { ignoreLinkLocal } from "./link-commands.ts";
+import { ignoreLinkLocal, type Link, type Netns } from "@ringwall/host-network";
 import type { Placement } from "./placements.ts";
 
 /**
@@ -8,11 +7,11 @@ import type { Placement } from "./placements.ts";
  * turns that learning off on each bridge that has a bound port.
  */
 export class LinkLocalLearning {
-  readonly #ip: readonly string[];
+  readonly #netns: Netns;
   #remaining: readonly string[] = [];
 
-  constructor(ip: readonly string[]) {
-    this.#ip = ip;
+  constructor(netns: Netns) {
+    this.#netns = netns;
   }
 
   /** The bridges with a bound port on which it could not be turned off. */
@@ -25,9 +24,9 @@ export class LinkLocalLearning {
     const ports = new Set(placements.map(({ port }) => port));
     const bridges = new Set(links.flatMap(({ index, master }) => (ports.has(index) ? master : [])));
     const remaining: string[] = [];
-    for (const { name, ignoresLinkLocal } of links) {
+    for (const { name, index, ignoresLinkLocal } of links) {
       if (!bridges.has(name) || ignoresLinkLocal) continue;
-      await ignoreLinkLocal(this.#ip, name).catch(() => remaining.push(name));
+      await ignoreLinkLocal(this.#netns, { index }).catch(() => remaining.push(name));
     }
     this.#remaining = remaining;
   }

@@ -1,8 +1,7 @@
 /** Decides which guests still have to be found, and which ones the port table cannot close. */
-import { type Link, PORT_KINDS, type RouteTable } from "@ringwall/host-network";
+import { type Link, PORT_KINDS, type RouteTable, type Solicitation } from "@ringwall/host-network";
 import type { ListedAddress } from "../table/marks.ts";
 import { type Learned, learnedPorts } from "./learned.ts";
-import type { Solicitation } from "./link-commands.ts";
 import { IDENTIFIED_PORTS, portsOf, SHARED_PORTS } from "./port-table.ts";
 
 export interface Locations {

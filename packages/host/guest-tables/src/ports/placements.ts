@@ -39,12 +39,11 @@ export class Placements {
     return this.#all;
   }
 
-  /** Forgets the ports and the addresses that are gone. Without `links`, every port stays. */
-  prune(bindings: Bindings, links: readonly Link[] | undefined): void {
-    const ports = links && new Set(links.flatMap(({ index, master }) => (master ? index : [])));
+  /** Forgets the ports and the addresses that are gone. */
+  prune(bindings: Bindings, links: readonly Link[]): void {
+    const ports = new Set(links.flatMap(({ index, master }) => (master ? index : [])));
     for (const { address, holder, port, run } of this.#all) {
-      if (run === undefined && ports?.has(port) === false)
-        this.#lostPorts.set(address, { holder, port });
+      if (run === undefined && !ports.has(port)) this.#lostPorts.set(address, { holder, port });
     }
     for (const [address, { holder }] of this.#lostPorts) {
       if (bindings.get(address)?.holder !== holder) this.#lostPorts.delete(address);
@@ -52,7 +51,7 @@ export class Placements {
     this.#all = this.#all.filter(({ address, holder, port, run }) => {
       const binding = bindings.get(address);
       if (binding?.holder !== holder || binding.run !== run) return false;
-      return run !== undefined || ports?.has(port) !== false;
+      return run !== undefined || ports.has(port);
     });
   }
 
@@ -60,8 +59,8 @@ export class Placements {
    * Returns the addresses that no other port may use. A pod has only one interface. A VM may have more,
    * and may come back on another port while its former one has no carrier.
    */
-  placed(bindings: Bindings, links: readonly Link[] | undefined): Set<string> {
-    const idle = new Set(links?.flatMap(({ index, bridge }) => (bridge ? [] : index)));
+  placed(bindings: Bindings, links: readonly Link[]): Set<string> {
+    const idle = new Set(links.flatMap(({ index, bridge }) => (bridge ? [] : index)));
     const holders = new Set(this.#all.map(({ holder }) => holder));
     return new Set([
       ...this.#all.flatMap(({ address, port, run }) =>

@@ -32,7 +32,7 @@ export class PortBinder {
   /** Returns how the table must bind ports now. Undefined if it need not. */
   follow(guests: PortGuests, host: HostNetwork): PortBinding | undefined {
     const { bindings, isEnforcing } = guests;
-    const { links = [] } = host;
+    const { links } = host;
     this.#placements.prune(isEnforcing ? bindings : new Map(), host.links);
     this.#firstPorts.follow(bindings, guests.links);
     const { all: placements } = this.#placements;
@@ -88,7 +88,7 @@ export class PortBinder {
     this.#doubtful = this.#placements.grant(
       claims.filter(isPlausible),
       holders,
-      host.links ?? [],
+      host.links,
       shared,
     );
   }
@@ -96,7 +96,7 @@ export class PortBinder {
   /** Returns where to ask for guests, and which ones may forge addresses. */
   locate(guests: PortGuests, host: HostNetwork): Locations {
     const sought = this.#sought(guests, host);
-    const ports = new Map(host.links?.map((link) => [link.index, link]));
+    const ports = new Map(host.links.map((link) => [link.index, link]));
     const owned = new Set(this.placements.map(({ port }) => port));
     const gaps = new Map<string, string>();
     for (const [address, { candidates }] of sought) {
@@ -126,7 +126,7 @@ export class PortBinder {
     { links, routes }: HostNetwork,
   ): Map<string, Whereabouts> {
     const sought = new Map<string, Whereabouts>();
-    if (!isEnforcing || links === undefined) return sought;
+    if (!isEnforcing) return sought;
     const placed = this.#placements.placed(bindings, links);
     const find = whereabouts(links, routes);
     for (const [address, { isPod, isWaiting, run }] of bindings) {

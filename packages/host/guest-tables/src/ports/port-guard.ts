@@ -3,7 +3,9 @@ import { AgentError, Semaphore } from "@ringwall/basics";
 import {
   type HostNetwork,
   type Link,
+  listLinks,
   type NetworkReader,
+  solicit,
   watchNewLinks,
 } from "@ringwall/host-network";
 import {
@@ -18,7 +20,6 @@ import {
 import { type Counters, readCounters } from "../sources/read-drops.ts";
 import { readClaims, readPlacements } from "./binding-sets.ts";
 import { type Learned, learnedPorts, learnedScript, readLearned } from "./learned.ts";
-import { solicit } from "./link-commands.ts";
 import { LinkLocalLearning } from "./link-local-learning.ts";
 import { type Locations, locateGuests } from "./locate.ts";
 import type { Placement } from "./placements.ts";
@@ -35,7 +36,6 @@ import {
 
 export interface PortGuardOptions {
   readonly nft: readonly string[] | undefined;
-  readonly ip: readonly string[];
   readonly network: NetworkReader;
   /** True while a new link may end a gap that the caller has reported. */
   readonly awaitsLink: () => boolean;
@@ -90,7 +90,7 @@ export class PortGuard {
 
   constructor(options: PortGuardOptions) {
     this.#options = options;
-    this.#linkLocal = new LinkLocalLearning(options.ip);
+    this.#linkLocal = new LinkLocalLearning(options.network.netns);
     const refill = () => learnedScript("add", this.#table, this.#learned);
     this.#driver = new TableDriver({ table: PORT_TABLE, nft: options.nft, refill });
   }
@@ -194,7 +194,7 @@ export class PortGuard {
       work().catch((thrown: unknown) => {
         this.#followed = undefined;
         const [cause] = AgentError.from(thrown, "backend-unavailable").message.split("\n");
-        const gap = `a bridged guest may use addresses that are not its own (${cause}): install iproute2, and use a kernel with CONFIG_NF_TABLES_BRIDGE`;
+        const gap = `a bridged guest may use addresses that are not its own (${cause}): use a kernel with CONFIG_NF_TABLES_BRIDGE`;
         const hasPorts = this.#links?.some(({ bridge }) => bridge !== undefined) ?? true;
         this.#gaps = new Map(hasPorts ? this.#exposed.map((address) => [address, gap]) : []);
       }),
@@ -205,23 +205,19 @@ export class PortGuard {
   async #follow(): Promise<void> {
     const guests = this.#guests ?? NO_GUESTS;
     const { bindings, isEnforcing } = guests;
-    const { network } = this.#options;
-    const quick = await network.read();
+    const host = await this.#options.network.read();
+    const withPorts = new Set(host.links.flatMap(({ master }) => master ?? []));
     this.#exposed = [...bindings].flatMap(([address, { isPod }]) => {
-      const route = isPod ? quick.routes.lookUp(address) : undefined;
-      const isBridge = quick.links?.some((link) => link.master === route?.device);
-      return isEnforcing && (route?.isHostRoute !== true || isBridge) ? address : [];
+      const route = isPod ? host.routes.lookUp(address) : undefined;
+      const isRouted = route?.isHostRoute === true && !withPorts.has(route.device);
+      return isEnforcing && !isRouted ? address : [];
     });
-    // The table closes unlisted addresses without `ip` too, so its failure must not stop the load.
-    const needsLinks = this.#exposed.length + this.placements.length > 0;
-    const host = needsLinks ? await network.readWithLinks() : quick;
     this.#links = host.links;
     this.#binder ??= new PortBinder(
       isEnforcing ? await readPlacements(this.#driver.lister, this.#indexes) : [],
     );
     const binder = this.#binder;
     await this.#load(compilePortTable(bindings, binder.follow(guests, host)));
-    if (host.linkError !== undefined) throw host.linkError;
     const former = this.#followed?.guests.bindings;
     const hasSameRun = ([address]: [string, string]) =>
       former?.get(address)?.run === bindings.get(address)?.run;
@@ -237,7 +233,7 @@ export class PortGuard {
       this.#queuedSearch = undefined;
       let found = this.#locate();
       if (found !== undefined && found.targets.length > 0) {
-        const asking = solicit(this.#options.ip, found.targets);
+        const asking = solicit(this.#options.network.netns, found.targets);
         await asking.catch(() => undefined);
         await this.#attempt(() => asking.then(() => this.#readAnswers()));
         found = this.#locate();
@@ -326,7 +322,7 @@ export class PortGuard {
     // A host that routes all its guests never learns anything.
     if (this.#learned.size === 0 && (await lister.areKnownEmpty(COMMON_SET_NAMES))) return;
     const live = await lister.listSets();
-    this.#links = await this.#options.network.listLinks();
+    this.#links = await listLinks(this.#options.network.netns);
     if (live !== undefined) this.#learned = readLearned(live, this.#indexes);
   }
 
@@ -336,7 +332,10 @@ export class PortGuard {
       for (const stop of this.#unwatch.splice(0)) stop();
     } else if (this.#unwatch.length === 0) {
       const search = () => this.#searchAndReport(() => this.#follow());
-      this.#unwatch = [this.#driver.watch(changed), watchNewLinks(this.#options.ip, search)];
+      this.#unwatch = [
+        this.#driver.watch(changed),
+        watchNewLinks(this.#options.network.netns, search),
+      ];
     }
   }
 

@@ -1,10 +1,15 @@
 import { prefixMatcher } from "@ringwall/addresses";
-import { isGuestPort, type Link, listLinks } from "@ringwall/host-network";
+import {
+  isGuestPort,
+  type Link,
+  listLinks,
+  type Netns,
+  turnOnHairpin,
+} from "@ringwall/host-network";
 import { parseEndpoint } from "@ringwall/routes";
 import { memoize, type OutboundRoute } from "@ringwall/wire";
 import type { GuestLinks } from "../gaps/link-gaps.ts";
 import type { GuestBinding, GuestTable } from "../guest-backend.ts";
-import { turnOnHairpin } from "../ports/link-commands.ts";
 
 const endpointAddresses = memoize(({ splits }: OutboundRoute): ReadonlySet<string> => {
   const endpoints = splits.flatMap((split) => split.endpoints);
@@ -23,7 +28,7 @@ function picksItself(address: string, { rules }: GuestBinding): boolean {
  */
 export async function allowContainerHairpins(
   { bindings, engine }: GuestTable,
-  ip: readonly string[],
+  netns: Netns,
 ): Promise<void> {
   if (engine === undefined) return;
   const addresses = [...bindings].flatMap(([address, binding]) =>
@@ -33,8 +38,8 @@ export async function allowContainerHairpins(
   const networks = engine.networks.filter(({ subnets }) => addresses.some(prefixMatcher(subnets)));
   const lacksMode = (link: Link): boolean =>
     isGuestPort(link) && !link.isHairpin && networks.some(({ bridge }) => bridge === link.bridge);
-  await listLinks(ip)
-    .then((links) => turnOnHairpin(ip, links.filter(lacksMode)))
+  await listLinks(netns)
+    .then((links) => turnOnHairpin(netns, links.filter(lacksMode)))
     .catch(() => undefined);
 }
 

@@ -88,8 +88,7 @@ export class SourceChecks {
       (each) => each ?? [],
     );
     if (counters.length === 0) return [];
-    const { links = [], routes, linkError } = await this.#options.network.readWithLinks();
-    if (linkError !== undefined) throw linkError;
+    const { links, routes } = await this.#options.network.read();
     const senders = sendersOf(table, ports, routes);
     return counters.flatMap((each) => assignDrops(each, links, senders));
   }

@@ -8,7 +8,6 @@ import { bridgeOptions } from "./engine-bridges.ts";
 type ContainerOptions = Pick<TableOptions, "proxiedPorts" | "foreignBridges" | "lookalikeLinks">;
 
 interface ContainerSurveyOptions extends ProxyFinderOptions {
-  readonly ip: readonly string[];
   readonly network: NetworkReader;
 }
 
@@ -64,7 +63,7 @@ export class ContainerSurvey {
   #updateWatcher(): void {
     const isNeeded = this.proxies.hasDocker || this.#last?.source.engine?.closesNewBridges;
     if (this.#changed !== undefined && isNeeded) {
-      this.#unwatch ??= watchNewLinks(this.#options.ip, () => this.#search());
+      this.#unwatch ??= watchNewLinks(this.#options.network.netns, () => this.#search());
     } else {
       this.#unwatch?.();
       this.#unwatch = undefined;
@@ -75,11 +74,10 @@ export class ContainerSurvey {
   async #search(): Promise<boolean> {
     const last = this.#last;
     if (last === undefined) return false;
-    const options = await this.#read(
-      last.source,
-      await this.#options.network.readWithLinks(),
-      true,
-    );
+    // The periodic check reports a network that cannot be read.
+    const network = await this.#options.network.read().catch(() => undefined);
+    if (network === undefined) return true;
+    const options = await this.#read(last.source, network, true);
     if (!isDeepStrictEqual(options, last.options)) this.#changed?.();
     return this.proxies.hasDocker;
   }

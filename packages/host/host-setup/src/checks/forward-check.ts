@@ -26,14 +26,14 @@ interface Packet {
 
 /** Checks this host. Says nothing without the right to read its firewall, which `nft statements` reports. */
 export async function readForwardChecks(network: InspectedNetwork): Promise<Check[]> {
-  if (!network.links?.some(isGuestPort)) return [];
+  if (!network.links.some(isGuestPort)) return [];
   const hooks = await readHooks();
   return hooks === undefined ? [] : forwardChecks(network, hooks);
 }
 
 /** Returns a warning for each firewall that cuts a bridge's guests from each other, or would with bridge filtering. */
 export function forwardChecks(
-  { links = [], filtering }: Pick<InspectedNetwork, "links" | "filtering">,
+  { links, filtering }: Pick<InspectedNetwork, "links" | "filtering">,
   hooks: readonly ForwardHook[],
 ): Check[] {
   const withGuests = new Set(links.filter(isGuestPort).map(({ bridge }) => bridge));

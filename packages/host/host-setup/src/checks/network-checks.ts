@@ -27,13 +27,8 @@ export function conntrackCheck(usage: ConntrackUsage | undefined): Check {
  */
 export function addressCheck(environment: Variables, { links, bridges }: HostNetwork): Check {
   const subject = "addresses";
-  if (links === undefined) {
-    return warn(
-      subject,
-      "`ip` is missing or failed: noticing a new address takes up to 10 s",
-      "install the package iproute2 (iproute on Fedora and RHEL)",
-    );
-  }
+  if (links.length === 0)
+    return warn(subject, "not checked: the interfaces cannot be read", "see the check of netlink");
   const configured = configuredAddresses(environment);
   const isReported = (address: string) => configured.length === 0 || configured.includes(address);
   const claimed = links

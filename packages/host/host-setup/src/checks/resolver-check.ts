@@ -51,7 +51,7 @@ async function readAlwaysAccept(environment: Variables): Promise<readonly Always
 }
 
 /** Lists the resolvers that listen at the address of a container bridge. Empty if `ss` fails. */
-function findBridgeResolvers({ links = [], bridges }: HostNetwork): BridgeResolver[] {
+function findBridgeResolvers({ links, bridges }: HostNetwork): BridgeResolver[] {
   const run = spawnSync("ss", ["-Hlntue", `sport = :${DNS.port}`], { encoding: "utf8" });
   const listening = parseListeners(run.stdout ?? "").map(({ hostAddress }) => hostAddress);
   return links

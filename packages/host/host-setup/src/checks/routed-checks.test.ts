@@ -3,11 +3,12 @@ import { expect, it } from "vitest";
 import { fleetPoolChecks, ownPoolChecks, type ReadCommand } from "./routed-checks.ts";
 
 const POOL = "10.88.0.0/16";
-/** Lines of /proc/net/route, for 10.88.1.0/24 on a bridge and for two routes through a gateway. */
-const NETWORK = "br-1 0001580A 00000000 0001 0 0 0 00FFFFFF";
-const DEFAULT_ROUTE = "eth0 00000000 FE08140A 0003 0 0 0 00000000";
-const POOL_ROUTE = "eth0 0000580A 0108140A 0003 0 0 0 0000FFFF";
-const routesOf = (line: string) => new RouteTable({ ip: `Iface\n${line}` });
+const LINKS = ["eth0", "br-1"].map((name, index) => ({ name, index }));
+const NETWORK = { prefix: "10.88.1.0/24", link: 1, hasGateway: false };
+const DEFAULT_ROUTE = { prefix: "0.0.0.0/0", link: 0, hasGateway: true };
+const POOL_ROUTE = { ...DEFAULT_ROUTE, prefix: POOL };
+const routesOf = (route: typeof NETWORK) =>
+  new RouteTable([{ ...route, table: 254, gateway: undefined, isAdvertised: false }], LINKS);
 const USER_CHAIN = ":DOCKER-USER - [0:0]";
 const RULE = `DOCKER-USER ! -s ${POOL} -d ${POOL} -j ACCEPT`;
 
@@ -42,11 +43,11 @@ it("prints a missing route, and fails for pools that overlap", () => {
   const hosts = (...pools: string[]) =>
     pools.map((routed, at) => ({ workload: `hv-${at + 1}`, facts: { routed } }));
   const records = [1, 2].map((n) => ({ id: `hv-${n}`, addresses: ["172.17.0.1", `10.20.8.${n}`] }));
-  const check = (match: string, ...pools: string[]) =>
+  const check = (match: typeof NETWORK, ...pools: string[]) =>
     fleetPoolChecks(hosts(...pools), records, routesOf(match));
   expect(check(DEFAULT_ROUTE, POOL, "nonsense")).toMatchObject([
     { verdict: "warn", todo: expect.stringContaining(`ip route add ${POOL} via 10.20.8.1`) },
   ]);
   expect(check(POOL_ROUTE, POOL)).toMatchObject([{ verdict: "ok" }]);
-  expect(check("", POOL, "10.88.4.0/24")).toMatchObject([{ verdict: "fail" }]);
+  expect(check(DEFAULT_ROUTE, POOL, "10.88.4.0/24")).toMatchObject([{ verdict: "fail" }]);
 });

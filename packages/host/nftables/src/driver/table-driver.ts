@@ -1,8 +1,8 @@
 import { release } from "node:os";
 import { AgentError, Semaphore } from "@ringwall/basics";
+import { watchNetwork } from "@ringwall/host-network";
 import { netnsOf } from "@ringwall/netlink";
 import { KernelSupport } from "../kernel/kernel-support.ts";
-import { watchNetwork } from "../network/network-monitor.ts";
 import { planFullLoad, type TableUpdate } from "../planner/plan-update.ts";
 import { scriptCommands, type Transaction } from "../table/commands.ts";
 import { findDifferences, findStructureDifferences, matchesModel } from "../table/compare.ts";
@@ -288,11 +288,10 @@ export class TableDriver<Model extends Table = Table> {
       if (this.kernel.hasStaleAddresses) this.#onChange?.();
     };
     // The table names the addresses of this process's namespace, local routes included.
-    this.#unwatchAddresses = watchNetwork(["ip"], {
+    this.#unwatchAddresses = watchNetwork(undefined, {
       parts: ["link", "address", "route"],
       changed,
       delayMs: ADDRESS_CHECK_MS,
-      pollMs: ADDRESS_CHECK_MS,
     });
     // An address may have changed during the load.
     setTimeout(changed, ADDRESS_CHECK_MS).unref();

@@ -1,7 +1,6 @@
 /** Stands in for the `fib` expression, by naming the addresses that the kernel would find. */
-import { readFileSync } from "node:fs";
-import { networkInterfaces } from "node:os";
-import { formatIp, isInterfacePattern, isIpv6, packetCidr } from "@ringwall/addresses";
+import { isInterfacePattern, isIpv6 } from "@ringwall/addresses";
+import { readInterfaceAddresses, readLocalRoutes } from "@ringwall/host-network";
 import { peerSet } from "@ringwall/rendered";
 import { peerCover } from "../rules/peer-cover.ts";
 import { FAMILIES, type Family } from "../rules/protocol-match.ts";
@@ -20,45 +19,19 @@ const COMMENT = / comment "[^"]*"$/;
 /** Finds the matches that tie a rule to one family. */
 const NAMES_FAMILY = { ip: /\bip [sd]addr|nfproto ipv4/, ip6: /\bip6 [sd]addr|nfproto ipv6/ };
 
-/**
- * Reads the prefixes that the kernel delivers locally in this process's network namespace. Unlike Node's
- * list, they include local routes, and interfaces without a carrier.
- */
-export function readLocalRoutes(): string[] {
-  const read = (file: string) => {
-    try {
-      return readFileSync(`/proc/net/${file}`, "utf8");
-    } catch {
-      // The kernel has no IPv6.
-      return "";
-    }
-  };
-  const table = /^Local:\n((?: .*\n)*)/m.exec(read("fib_trie"))?.[1] ?? "";
-  const routes = [...table.matchAll(/-- ([\d.]+)\n((?: +\/\d+ .*\n)+)/g)].flatMap(
-    ([, address, types = ""]) =>
-      [...types.matchAll(/\/(\d+) host LOCAL/g)].map(([, length]) => `${address}/${length}`),
-  );
-  const ip6 = [...read("if_inet6").matchAll(/^\w{32}/gm)].map(([hex]) =>
-    formatIp((hex.match(/.{4}/g) ?? []).map((group) => Number.parseInt(group, 16))),
-  );
-  return [...routes, ...ip6.map(packetCidr)];
-}
-
 /** Reads the addresses of this process's network namespace. */
 export function readOwnAddresses(): OwnAddresses {
   const local = readLocalRoutes().filter((prefix) => !prefix.startsWith("fe80:"));
   const ip6 = local.filter(isIpv6).map((prefix) => prefix.replace("/128", ""));
-  const onInterfaces = (family: string) =>
-    Object.entries(networkInterfaces()).flatMap(([label, entries = []]) => {
-      const name = label.replace(/:.*/, "");
-      return entries
-        .filter((each) => each.family === family && !each.scopeid && isInterfacePattern(name))
-        .map(({ address }) => `${address} . "${name}"`);
-    });
+  const assigned = readInterfaceAddresses().filter(({ device }) => isInterfacePattern(device));
+  const onInterfaces = (isOfIpv6: boolean) =>
+    assigned
+      .filter(({ address }) => isIpv6(address) === isOfIpv6)
+      .map(({ address, device }) => `${address} . "${device}"`);
   const distinct = (all: readonly string[]) => [...new Set(all)].sort();
   return {
     local: { ip: disjoint(local.filter((prefix) => !isIpv6(prefix))), ip6: distinct(ip6) },
-    byInterface: { ip: distinct(onInterfaces("IPv4")), ip6: distinct(onInterfaces("IPv6")) },
+    byInterface: { ip: distinct(onInterfaces(false)), ip6: distinct(onInterfaces(true)) },
   };
 }
 

@@ -1,6 +1,6 @@
 import { groupBy } from "@ringwall/basics";
 import { count, listWorkloads, type Operator } from "@ringwall/client";
-import { NetworkReader } from "@ringwall/host-network";
+import { NetworkReader, NO_NETWORK } from "@ringwall/host-network";
 import { ENABLE_NRI, fleetPoolChecks, WITHOUT_NRI } from "@ringwall/host-setup";
 import {
   type Check,
@@ -30,7 +30,8 @@ export async function readGuestChecks(
     .map(({ facts }) => readHostFacts(facts))
     .some(({ guestSource, routedPool }) => guestSource === "nri" || routedPool.length > 0);
   const records = needsRecords ? (await listWorkloads(operator)).workloads : [];
-  const { routes } = await new NetworkReader().read();
+  // The CLI also runs where there is no netlink.
+  const { routes } = await new NetworkReader().read().catch(() => NO_NETWORK);
   return [...guestChecks(statuses, records), ...fleetPoolChecks(statuses, records, routes)];
 }
 

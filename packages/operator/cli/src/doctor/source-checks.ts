@@ -75,7 +75,7 @@ function learningBridges(statuses: readonly WorkloadStatus[]): Check[] {
     warn(
       "bridge learning",
       `a guest with raw sockets can draw a neighbour's frames: ${listed(bridges)}`,
-      `install iproute2 6.1 or newer there; see ${GUIDE}`,
+      `run \`ip link set BRIDGE type bridge no_linklocal_learn 1\` there; see ${GUIDE}`,
     ),
   ];
 }

@@ -10,7 +10,7 @@ import {
   readFleet,
 } from "@ringwall/client";
 import { findContainerProcesses } from "@ringwall/container-follower";
-import { NetworkReader } from "@ringwall/host-network";
+import { NetworkReader, NO_NETWORK } from "@ringwall/host-network";
 import {
   AGENT_SETTINGS,
   containerChecks,
@@ -156,7 +156,9 @@ async function requireConnected(operator: Operator, id: string): Promise<void> {
 async function followEngines(retry: StartUpRetry): Promise<readonly string[]> {
   const { engines } = findContainerProcesses();
   if (engines.length === 0) return [];
-  const checks = await readForwardChecks(await new NetworkReader().inspect());
+  const checks = await readForwardChecks(
+    await new NetworkReader().inspect().catch(() => NO_NETWORK),
+  );
   const cuts = checks.filter(({ verdict }) => verdict !== "ok");
   if (cuts.length > 0) {
     throw new OperatorError(

@@ -1,17 +1,16 @@
-import { watchNetwork } from "@ringwall/nftables";
+import type { Netns } from "@ringwall/netlink";
+import { watchNetwork } from "./network-monitor.ts";
 
 /** The pauses between the searches after a change. A booting guest configures its address late. */
 const RETRY_MS = [1000, 1000, 2000, 4000, 8000];
 /** The pause before a search, which a slow search lengthens, so that a flapping link costs little. */
 const SPACING_MS = { least: 10, most: 1000, factor: 2 };
-/** The interval between searches while no events arrive. */
-const POLL_MS = 5000;
 
 /**
  * Calls `search` when the host's interfaces change, and a few more times while it returns true. A guest
  * on a new bridge port has no network until then. Returns a function that stops this.
  */
-export function watchNewLinks(ip: readonly string[], search: () => Promise<boolean>): () => void {
+export function watchNewLinks(netns: Netns, search: () => Promise<boolean>): () => void {
   let timer: NodeJS.Timeout | undefined;
   let state: "waiting" | "due" | "searching" | "outdated" | "stopped" = "waiting";
   let spacingMs: number = SPACING_MS.least;
@@ -40,12 +39,7 @@ export function watchNewLinks(ip: readonly string[], search: () => Promise<boole
     spacingMs = Math.min(most, Math.max(least, (performance.now() - startedMs) * factor));
     onSearched(isSought ? RETRY_MS[retries] : undefined, retries);
   };
-  const unwatch = watchNetwork(ip, {
-    parts: ["link"],
-    changed: onChange,
-    delayMs: 0,
-    pollMs: POLL_MS,
-  });
+  const unwatch = watchNetwork(netns, { parts: ["link"], changed: onChange, delayMs: 0 });
   // The caller's last search was before this.
   schedule(RETRY_MS[0] ?? 0, 1);
   return () => {

@@ -173,6 +173,9 @@ importers:
       '@ringwall/basics':
         specifier: workspace:*
         version: link:../../base/basics
+      '@ringwall/host-network':
+        specifier: workspace:*
+        version: link:../host-network
       '@ringwall/netlink':
         specifier: workspace:*
         version: link:../netlink
@@ -276,9 +279,6 @@ importers:
       '@ringwall/netlink':
         specifier: workspace:*
         version: link:../netlink
-      '@ringwall/nftables':
-        specifier: workspace:*
-        version: link:../nftables
       '@ringwall/wire':
         specifier: workspace:*
         version: link:../../wire
@@ -384,6 +384,9 @@ importers:
       '@ringwall/basics':
         specifier: workspace:*
         version: link:../../base/basics
+      '@ringwall/host-network':
+        specifier: workspace:*
+        version: link:../host-network
       '@ringwall/netlink':
         specifier: workspace:*
         version: link:../netlink

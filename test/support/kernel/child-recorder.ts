@@ -13,7 +13,7 @@ export class ChildRecorder implements Disposable {
     subscribe("child_process", this.#record);
   }
 
-  /** The command lines of the programs that have listed links, routes, sockets or other programs' rules. */
+  /** The command lines of the programs that have listed sockets or other programs' rules. */
   get listings(): string[] {
     const lines = this.#children.map(({ spawnargs }) => spawnargs.join(" "));
     return lines.filter((line) => / (--?json|-nt|-Hlntue|-t nat$)/.test(line));

@@ -147,7 +147,6 @@ export class GuestLab implements AsyncDisposable {
       directory: this.directory,
       nft: inNetns(netns, ["nft"]),
       conntrack: inNetns(netns, ["conntrack"]),
-      ip: inNetns(netns, ["ip"]),
       logPerSecond: 0,
       readHostFile: (path) => runIn(netns, ["cat", path]).catch(() => undefined),
       ...options,

@@ -4,7 +4,8 @@ import { inNetns } from "@ringwall/devenv";
 import { NO_DRIFT } from "@ringwall/nftables";
 import { eventually } from "@ringwall/testkit";
 import { EnforcementMode, sourceDropsView } from "@ringwall/wire";
-import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished } from "vitest";
+import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
+import { RequestSocket } from "../../../packages/host/netlink/src/index.ts";
 import {
   arp,
   BROADCAST,
@@ -232,9 +233,16 @@ kernelSuite("bridge ports that are bound to their guests", () => {
       expect(backend.learningBridges).toEqual([]);
     });
 
-    it("are reported if ip is too old to stop them", async () => {
-      const old = 'case "$*" in *no_linklocal_learn*) exit 255 ;; esac; exec ip "$@"';
-      backend = lab.backend({ ip: inNetns(lab.netns("node"), ["sh", "-c", old, "wrapper"]) });
+    it("are reported if the kernel refuses to stop them", async () => {
+      const send = RequestSocket.prototype.send;
+      using _ = vi.spyOn(RequestSocket.prototype, "send").mockImplementation(function (
+        this: RequestSocket,
+        requests,
+      ) {
+        const changesBridge = requests.some((request) => request.includes("bridge"));
+        return changesBridge ? Promise.reject(new Error("refused")) : send.call(this, requests);
+      });
+      backend = lab.backend();
       backend.followFleet(FLEET);
       await install();
       expect(backend.learningBridges).toEqual(["cni0"]);

@@ -1,6 +1,6 @@
 import { rm } from "node:fs/promises";
 import { inNetns } from "@ringwall/devenv";
-import { NetworkReader } from "@ringwall/host-network";
+import { NetworkReader, netnsOf } from "@ringwall/host-network";
 import { fullScript, type Table } from "@ringwall/nftables";
 import { afterAll, afterEach, beforeAll, expect, it, onTestFinished } from "vitest";
 import { GUEST_FLOW_LAYOUT } from "../../../packages/host/flow-recorder/src/guests/guest-layout.ts";
@@ -89,7 +89,9 @@ kernelSuite("established TCP connections of guests", () => {
     open: readonly OpenConnection[],
     source = allGuests(),
   ): Promise<string[]> {
-    const network = await new NetworkReader({ read: readHostFile }).read();
+    const network = await new NetworkReader({
+      netns: netnsOf(inNetns(lab.netns("node"), [])),
+    }).read();
     const compiled = compileTable(source, hostOptions(source, network));
     if (!compiled.ok) throw new Error("a body was refused");
     for (const table of [compiled.table, FLOWS])

@@ -157,7 +157,6 @@ kernelSuite("flows of guests", () => {
       directory,
       nft: inNode("nft"),
       conntrack: inNode("conntrack"),
-      ip: inNode("ip"),
       readHostFile: (path) => runIn(node, ["cat", path]).catch(() => undefined),
     });
     enforcer = new TableEnforcer({

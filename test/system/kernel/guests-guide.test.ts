@@ -115,9 +115,7 @@ kernelSuite("the guests guide", () => {
     await one.listGuests({ plain: "10.88.1.11", "web-1": WEB });
     await docker.sh(`docker network create guests --subnet 10.88.1.0/24
       docker run -d --name web-1 --network guests --ip ${WEB} busybox httpd -f -p 8080`);
-    const { routes } = await new NetworkReader({
-      read: async (path) => readOn(one)("cat", path),
-    }).read();
+    const { routes } = await new NetworkReader({ netns: `/run/netns/${one.host.netns}` }).read();
     const poolTodos = () =>
       ownPoolChecks({ RINGWALL_ROUTED: POOL }, routes, readOn(one)).map(({ todo }) => todo);
     expect(poolTodos()).toEqual([expect.stringContaining(block("docker=network").trim())]);

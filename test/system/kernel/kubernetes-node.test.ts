@@ -45,10 +45,7 @@ kernelSuite("a Kubernetes node", () => {
   it("lets calls to Services reach IPVS once kube-proxy uses it, and still guards its listeners", {
     tags: "core",
   }, async () => {
-    const entries = (addresses: readonly string[]) => addresses.map((address) => ({ address }));
-    const backend = lab.backend({
-      listInterfaces: () => ({ eth0: entries(ADDRESSES.node), "kube-ipvs0": entries(SERVICE) }),
-    });
+    const backend = lab.backend();
     await backend.install(tableOf({}, false));
     const policy = allowingOnly(["in", 81, peersOf("routed1")]);
     await lab.nft("node", fullScript(compileRuleset(policy, { hasGuests: true })));
@@ -76,12 +73,15 @@ kernelSuite("a Kubernetes node", () => {
     };
     expect(await reachedIpvs()).toEqual([]);
 
-    await lab.sh("node", "ip link add kube-ipvs0 type bridge");
+    const move = (address: string) =>
+      `ip addr flush dev lo to ${address}; ip addr add ${address} dev kube-ipvs0 nodad`;
+    await lab.sh("node", "ip link add kube-ipvs0 up type bridge", ...SERVICE.map(move));
     await backend.repairDrift();
     expect(await reachedIpvs()).toEqual(["ipv4 . 80", "ipv6 . 80"]);
     expect(await backend.repairDrift()).toMatchObject({ repaired: 0 });
 
     await lab.sh("node", "ip link del kube-ipvs0", "nft flush set inet ipvs reached");
+    await lab.sh("node", ...SERVICE.map((address) => `ip addr add ${address} dev lo`));
     await backend.repairDrift();
     expect(await reachedIpvs()).toEqual([]);
   });

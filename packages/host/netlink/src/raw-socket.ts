@@ -19,7 +19,7 @@ const BUFFER_OPTIONS = {
   receive: { capped: 8, forced: 33 },
 } as const;
 export const SOL_NETLINK = 270;
-export const NETLINK_OPTION = { addMembership: 1, noEnobufs: 5, capAck: 10 } as const;
+export const NETLINK_OPTION = { addMembership: 1, noEnobufs: 5, capAck: 10, strict: 12 } as const;
 const SOCKADDR_NL_BYTES = 12;
 
 /**
@@ -40,6 +40,8 @@ export function openNetlink(protocol: NetlinkProtocol, netns: Netns, bufferBytes
     setBufferSize(fd, "receive", bufferBytes);
     // An error would otherwise repeat its whole request.
     setOption(fd, SOL_NETLINK, NETLINK_OPTION.capAck, 1);
+    // Otherwise the kernel ignores the filters of a dump, such as a routing table.
+    if (protocol === "route") setOption(fd, SOL_NETLINK, NETLINK_OPTION.strict, 1);
     const address = Buffer.alloc(SOCKADDR_NL_BYTES);
     address.writeUInt16LE(AF_NETLINK);
     bind(fd, address);

@@ -1,6 +1,5 @@
 import { fullScript } from "@ringwall/nftables";
 import { expect, it } from "vitest";
-import { solicitCommands } from "../../../../packages/host/guest-tables/src/ports/link-commands.ts";
 import { compilePortTable } from "../../../../packages/host/guest-tables/src/ports/port-table.ts";
 import { compileTable } from "../../../../packages/host/guest-tables/src/table/compile-table.ts";
 import type { Machines, Name } from "../../../support/kernel/guest-lab.ts";
@@ -32,7 +31,9 @@ export function bridgePortCases(machines: () => Machines): void {
       "node",
       fullScript(compiled.table) + fullScript(compilePortTable(compiled.table.bindings)),
     );
-    await lab.sh("node", `echo '${solicitCommands("10.244.1.11 dev cni0")}' | ip -batch -`);
+    // These commands send the requests of `solicit`, which cannot reach into the virtual machine.
+    const reset = "ip neigh replace 10.244.1.11 dev cni0 nud none";
+    await lab.sh("node", reset, `${reset} use`);
 
     expect(await ping("node", "fe80::11%cni0")).toBe("answered\n");
     expect(await ping("bridged2", "fe80::11%eth0", 1)).toBe("lost\n");

@@ -1,5 +1,4 @@
 /** Services as kube-proxy sets them up in IPVS mode, on a node that is enforced in both directions. */
-import { NetworkReader } from "@ringwall/host-network";
 import { beforeAll, expect, it } from "vitest";
 import { type Call, expectCalls, serve } from "../../../support/kernel/echo-calls.ts";
 import {
@@ -108,13 +107,7 @@ export function ipvsCases(machines: () => Machines): void {
   let lab: Machines;
 
   async function load(node: Parameters<typeof loadNode>[1], guests: GuestRules): Promise<void> {
-    const { ipvs } = await new NetworkReader({
-      read: (path) => lab.sh("node", `cat ${path}`).catch(() => undefined),
-      listInterfaces: () => ({
-        eth0: [...ADDRESSES.node, ...BRIDGE].map((address) => ({ address })),
-      }),
-    }).read();
-    await loadNode(lab, node, guests, ipvs);
+    await loadNode(lab, node, guests, { ownAddresses: [...ADDRESSES.node, ...BRIDGE].sort() });
   }
 
   beforeAll(async () => {

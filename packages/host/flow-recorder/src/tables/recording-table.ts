@@ -1,6 +1,5 @@
-import { networkInterfaces } from "node:os";
-import { interfaceAddresses } from "@ringwall/addresses";
 import { AgentError } from "@ringwall/basics";
+import { readRoutableAddresses } from "@ringwall/host-network";
 import {
   type Connection,
   type LiveTable,
@@ -272,6 +271,6 @@ export abstract class RecordingTable<Reading = FlowTableReading, Open = OpenFlow
   }
 
   #local(): readonly string[] {
-    return this.options.localAddresses?.() ?? interfaceAddresses(networkInterfaces());
+    return this.options.localAddresses?.() ?? readRoutableAddresses();
   }
 }

@@ -1,4 +1,4 @@
-import { NetworkReader } from "@ringwall/host-network";
+import { NO_NETWORK } from "@ringwall/host-network";
 import { GuestGapKind } from "@ringwall/wire";
 import { afterEach, expect, it, vi } from "vitest";
 import { MasqueradeFinder } from "./masquerade-finder.ts";
@@ -15,7 +15,7 @@ function withFaultyNft(script: string) {
     conntrack: ["false"],
     commandOf: () => ["false"],
     read: async () => undefined,
-    network: new NetworkReader({ read: async () => undefined }),
+    network: { read: async () => NO_NETWORK },
     warn: (message) => warnings.push(message),
   });
   const find = async (...addresses: string[]) => [...(await finder.find(addresses))];

@@ -16,7 +16,7 @@ export interface MasqueradeFinderOptions {
   /** Returns the command that runs another program on the host. */
   readonly commandOf: (program: string) => readonly string[];
   readonly read: ReadHostFile;
-  readonly network: NetworkReader;
+  readonly network: Pick<NetworkReader, "read">;
   /** The prefixes of `--routed`, which most NAT rules do not affect towards the fleet. Default: none. */
   readonly pool?: readonly string[] | undefined;
   readonly warn?: ((message: string) => void) | undefined;
@@ -59,8 +59,7 @@ export class MasqueradeFinder {
   /** Never rejects. If the rules or links cannot be read, every address is undecided. */
   async findLocalities(addresses: readonly string[]): Promise<ReadonlyMap<string, Locality>> {
     const found = await this.#attempt(async (run) => {
-      const network = await this.#options.network.readWithLinks();
-      if (network.linkError !== undefined) throw network.linkError;
+      const network = await this.#options.network.read();
       const host = { ...network, ...(await this.#readHooks(addresses, run)) };
       const localities = new Map<string, Locality>();
       for (const address of addresses) {

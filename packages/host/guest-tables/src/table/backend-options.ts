@@ -10,11 +10,9 @@ export interface NftablesGuestBackendOptions {
   readonly nft?: readonly string[];
   /** Command that runs conntrack; default `["conntrack"]`. */
   readonly conntrack?: readonly string[];
-  /** Command that runs ip. Default: `ip`, with the same wrapper as nft. */
-  readonly ip?: readonly string[];
   /** Log rate limit for denied packets, per second. Default: 1. 0 disables logging. */
   readonly logPerSecond?: number;
-  /** Reads /proc and /sys. Default: those of this process's network namespace. */
+  /** Reads /proc. Default: those of this process's network namespace. */
   readonly readHostFile?: ReadHostFile;
   /** Lists the host's addresses. Default: those of this process's network namespace. */
   readonly listInterfaces?: ListInterfaces;

@@ -4,6 +4,7 @@ import {
   type HostNetwork,
   interfaceAddresses,
   NetworkReader,
+  netnsOf,
   type ReadHostFile,
   readLocalFile,
 } from "@ringwall/host-network";
@@ -21,7 +22,7 @@ import {
 import { type BodyDigest, GuestGapKind, type SourceDrops } from "@ringwall/wire";
 import { BootFiles } from "../boot/boot-files.ts";
 import { BOOT_CHAIN } from "../boot/boot-layout.ts";
-import type { AddressGap, AddressGaps } from "../gaps/address-gap.ts";
+import type { AddressGaps } from "../gaps/address-gap.ts";
 import { DETACHED, findLinkGaps } from "../gaps/link-gaps.ts";
 import type { Locality } from "../gaps/local-addresses.ts";
 import { MasqueradeFinder } from "../gaps/masquerade-finder.ts";
@@ -61,10 +62,6 @@ interface RejectedBody {
   readonly detail: string;
 }
 
-const NO_IP: AddressGap = {
-  kind: GuestGapKind.UNKNOWN_LINK,
-  detail: "its host's agent cannot run `ip link`, so the guest's link is unknown: install iproute2",
-};
 const NONE_REFUSED: ReadonlyMap<BodyDigest, string> = new Map();
 
 /** Enforces the policies of guests in the tables `inet ringwall_guests` and `bridge ringwall_ports`. */
@@ -80,7 +77,6 @@ export class NftablesGuestBackend implements GuestBackend {
   readonly #router: GuestRouter;
   readonly #boot: BootFiles;
   readonly #releases: PendingReleases<GuestTable>;
-  readonly #ip: readonly string[];
   readonly #masquerades: MasqueradeFinder;
   readonly #containers: ContainerSurvey;
   readonly #classifier = new RefusalClassifier(() => this.#check([]));
@@ -105,13 +101,11 @@ export class NftablesGuestBackend implements GuestBackend {
     this.#router = new GuestRouter({ nft, conntrack, warn, driver: this.#driver });
     this.ownHostCalls = this.#router.ownHostCalls;
     const commandOf = (program: string) => [...nft.slice(0, -1), program];
-    this.#ip = options.ip ?? commandOf("ip");
-    const access = { ip: this.#ip, bridge: commandOf("bridge"), read: this.#read };
-    const network = new NetworkReader({ ...access, listInterfaces: options.listInterfaces });
+    const network = new NetworkReader({ netns: netnsOf(nft), read: this.#read });
     this.#network = network;
     const host = { nft, commandOf, warn, read: this.#read, network };
     this.#masquerades = new MasqueradeFinder({ ...host, conntrack, pool: options.routedPool });
-    this.#containers = new ContainerSurvey({ ...host, ip: this.#ip, directory: options.directory });
+    this.#containers = new ContainerSurvey({ ...host, directory: options.directory });
     const localAddresses = () => interfaceAddresses(options.listInterfaces);
     this.#releases = new PendingReleases({ conntrack, localAddresses });
     const awaitsLink = () => this.#awaitsLink;
@@ -121,7 +115,7 @@ export class NftablesGuestBackend implements GuestBackend {
       anySource: options.anySource ?? [],
       warn,
     });
-    this.#ports = new PortGuard({ awaitsLink, network, nft: options.nft, ip: this.#ip });
+    this.#ports = new PortGuard({ awaitsLink, network, nft: options.nft });
     const acceptsBridgeTable = (table: Table) => this.#ports.accepts(table);
     this.#boot = new BootFiles({
       directory: options.directory,
@@ -139,7 +133,7 @@ export class NftablesGuestBackend implements GuestBackend {
       !this.#sources.hasNewAddresses &&
       isSameNetwork(before.source, source);
     // The kernel reports a new guest's carrier up to a second late.
-    if (!keepsLinks) forgetListings(this.#ip);
+    if (!keepsLinks) forgetListings(this.#network.netns);
     return this.#install(source, keepsLinks ? before.options : await this.#tableOptions(source));
   }
 
@@ -176,7 +170,7 @@ export class NftablesGuestBackend implements GuestBackend {
       others: this.#sources.othersOf(table),
     });
     if (isCompiled) await this.#router.follow(table);
-    await allowContainerHairpins(source, this.#ip);
+    await allowContainerHairpins(source, this.#network.netns);
     // This table leaves a subnet to the port table only once that is in the kernel.
     const isGuardedNow = (subnet: string) =>
       !guardedSubnets.includes(subnet) && this.#ports.guardedSubnets.includes(subnet);
@@ -265,13 +259,12 @@ export class NftablesGuestBackend implements GuestBackend {
     this.#router.hairpinProblem = undefined;
     if (!bindings?.size) this.unlistedNeighbours = [];
     if (!table || !bindings?.size || source === undefined) return new Map();
-    await allowContainerHairpins(source, this.#ip);
+    await allowContainerHairpins(source, this.#network.netns);
     const inspected = await this.#network.inspect();
-    const { links = [], routes, filtering, linkError } = inspected;
-    if (linkError !== undefined) return new Map([...bindings.keys()].map((each) => [each, NO_IP]));
+    const { links, routes, filtering } = inspected;
     const network = { routes, filtering, links: new Map(links.map((link) => [link.name, link])) };
     const { placements } = this.#ports;
-    const bridged = { network: inspected, placements, ip: this.#ip, read: this.#read };
+    const bridged = { network: inspected, placements, netns: this.#network.netns };
     this.unlistedNeighbours = await findUnlistedNeighbours(table, bridged);
     const portOf = (address: string) => this.#ports.portOf(address);
     this.#router.hairpinProblem = findHairpinProblem(source, network, portOf);
@@ -345,7 +338,7 @@ export class NftablesGuestBackend implements GuestBackend {
 
   async #tableOptions(source: GuestTable, isThorough = false): Promise<TableOptions> {
     const network = await this.#readNetwork(source, isThorough);
-    const links = source.engine && network.linkError === undefined ? network.links : undefined;
+    const links = source.engine && network.links;
     this.#linkIndexes = links && new Set(links.map(({ index }) => index));
     const { logPerSecond, ownNamespace, alwaysAccept, routedPool: pool = [] } = this.#options;
     const sources = await this.#sources.settings(source, network);
@@ -362,11 +355,10 @@ export class NftablesGuestBackend implements GuestBackend {
     };
   }
 
-  /** Runs `ip` only if it must, because that would delay a starting pod. */
+  /** Reads all routing tables only if it must, because that would delay a starting pod. */
   async #readNetwork(source: GuestTable, isThorough: boolean): Promise<HostNetwork> {
     if (isThorough) return this.#network.survey();
-    // Its ports decide whether an engine's bridge may be closed.
-    const network = await (source.engine ? this.#network.readWithLinks() : this.#network.read());
+    const network = await this.#network.read();
     return needsSurvey(source, network) ? this.#network.survey() : network;
   }
 

@@ -9,7 +9,7 @@ import {
   requireNetlink,
 } from "@ringwall/agent";
 import { messageOf, systemCode } from "@ringwall/basics";
-import { NetworkReader } from "@ringwall/host-network";
+import { NetworkReader, NO_NETWORK } from "@ringwall/host-network";
 import type { Variables } from "../agent-settings.ts";
 import { AGENT_STATE_DIRECTORY } from "../agent-unit.ts";
 import { agentUnitChecks } from "./agent-unit-checks.ts";
@@ -72,7 +72,7 @@ export async function hostChecks(
   fileBackendChecks: FileBackendChecks,
 ): Promise<readonly Check[]> {
   const stateDir = environment.RINGWALL_STATE_DIR || AGENT_STATE_DIRECTORY;
-  const network = await new NetworkReader().inspect();
+  const network = await new NetworkReader().inspect().catch(() => NO_NETWORK);
   return [
     ...(platform() === "linux"
       ? [

@@ -16,8 +16,6 @@ export interface NftablesBackendOptions {
   readonly cutEstablished?: boolean;
   /** Command that runs conntrack; default `["conntrack"]`. */
   readonly conntrack?: readonly string[];
-  /** Command that runs ip; default `["ip"]`. */
-  readonly ip?: readonly string[];
   /** Returns this host's addresses. Default: those of its interfaces. */
   readonly localAddresses?: () => readonly string[];
   /** Returns the addresses of this host's guests. Default: none. */

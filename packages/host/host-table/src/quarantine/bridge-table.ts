@@ -1,7 +1,7 @@
 /** Stops a quarantined host from bridging. Without br_netfilter, its own table never sees those frames. */
 
 import { AgentError } from "@ringwall/basics";
-import { listLinks } from "@ringwall/host-network";
+import { listLinks, type Netns, netnsOf } from "@ringwall/host-network";
 import {
   type DriftReport,
   FAMILIES,
@@ -50,10 +50,9 @@ export function compileBridgeTable(policy: WorkloadPolicy): Table | undefined {
   };
 }
 
-/** The commands that a `BridgeQuarantine` runs. Default: `nft` and `ip`. */
+/** The command that a `BridgeQuarantine` runs. Default: `nft`. */
 export interface BridgeCommands {
   readonly nft?: readonly string[] | undefined;
-  readonly ip?: readonly string[] | undefined;
 }
 
 /**
@@ -62,7 +61,7 @@ export interface BridgeCommands {
  */
 export class BridgeQuarantine {
   readonly #driver: TableDriver;
-  readonly #ip: readonly string[];
+  readonly #netns: Netns;
   /** True until this process has removed any table that an earlier one left. */
   #mayBeInherited = true;
   /** True from a failed load or repair until the next load succeeds. */
@@ -70,9 +69,9 @@ export class BridgeQuarantine {
   #problem: string | undefined;
   #changed: TableListener | undefined;
 
-  constructor({ nft, ip = ["ip"] }: BridgeCommands) {
+  constructor({ nft }: BridgeCommands) {
     this.#driver = new TableDriver({ table: BRIDGE_TABLE, nft });
-    this.#ip = ip;
+    this.#netns = netnsOf(nft ?? []);
   }
 
   /** Why the host's bridges may still forward. Undefined if they do not, or if it has none. */
@@ -167,7 +166,7 @@ export class BridgeQuarantine {
 
   /** A host without bridges needs no table, so its kernel may lack the bridge family. */
   async #mayHaveBridges(): Promise<boolean> {
-    const links = await listLinks(this.#ip).catch(() => undefined);
+    const links = await listLinks(this.#netns).catch(() => undefined);
     return links?.some(({ kind }) => kind === "bridge") ?? true;
   }
 }

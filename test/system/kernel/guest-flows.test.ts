@@ -155,7 +155,6 @@ kernelSuite("flows of guests", () => {
     backend = new NftablesGuestBackend({
       directory,
       nft: inNode("nft"),
-      ip: inNode("ip"),
       readHostFile: (path) => runIn(node, ["cat", path]).catch(() => undefined),
     });
     enforcer = new TableEnforcer({

@@ -17,8 +17,6 @@ export interface NftablesBackendOptions {
   readonly cutEstablished?: boolean;
   /** The tracked connections. Default: those of the network namespace in which nft runs. */
   readonly conntrack?: Conntrack;
-  /** Command that runs ip; default `["ip"]`. */
-  readonly ip?: readonly string[];
   /** Returns this host's addresses. Default: those of its interfaces. */
   readonly localAddresses?: () => readonly string[];
   /** Returns the addresses of this host's guests. Default: none. */

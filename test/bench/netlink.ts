@@ -44,22 +44,22 @@ export async function bench(): Promise<void> {
 /** The releases take turns to add an address to a watched table, and to remove it again. */
 async function measureElement(releases: Record<string, typeof current>): Promise<void> {
   await using lab = await Netlab.open("bn");
-  const versions = [["10.0.0.1"], ["10.0.0.1", "10.0.0.2"]].map((each) =>
-    addressTable("inet bench", each),
-  );
+  const one = addressTable("inet bench", ["10.0.0.1"]);
+  const two = addressTable("inet bench", ["10.0.0.1", "10.0.0.2"]);
+  const version = (round: number) => (round % 2 === 0 ? one : two);
   const subjects = [];
   for (const [release, { TableDriver, planUpdate }] of Object.entries(releases)) {
     const { netns } = await lab.addHost(`h${subjects.length}`, []);
     const driver = new TableDriver({ table: "inet bench", nft: inNetns(netns, ["nft"]) });
-    await driver.install(versions[1]);
+    await driver.install(version(1));
     driver.watch(() => undefined);
     subjects.push({ release, driver, planUpdate, times: [] as number[] });
   }
   for (let round = 0; round < WARM_UP + ROUNDS; round += 1) {
     for (const { driver, planUpdate, times } of subjects) {
       await sleep(PAUSE_MS);
-      const next = versions[round % 2];
-      const update = planUpdate(driver.installed, next);
+      const next = version(round);
+      const update = planUpdate(version(round + 1), next);
       const startMs = performance.now();
       if (!(await driver.load(next, update)).ok) throw new Error("an update was refused");
       if (round >= WARM_UP) times.push(performance.now() - startMs);
@@ -97,7 +97,7 @@ async function measureMemory(programs: Record<string, string>): Promise<void> {
       `ip link add guests up type veth peer name peer; ip link set peer up; ip route add 10.3${at}.0.0/24 dev guests`,
     );
     for (const [n, [id]] of guests.entries())
-      await lab.admit(id, `role=vm app=a${n % 10}`, host.name);
+      await lab.admit(`${id}`, `role=vm app=a${n % 10}`, host.name);
     await host.listGuests(Object.fromEntries(guests));
     hosts.push({ release, agent: host.startAgent({ main }) });
   }
@@ -114,7 +114,7 @@ async function measureMemory(programs: Record<string, string>): Promise<void> {
   for (const { release, agent } of hosts) {
     const children =
       (await readFile(`/proc/${agent.pid}/task/${agent.pid}/children`, "utf8")).match(/\d+/g) ?? [];
-    const sizes = await Promise.all([agent.pid, ...children].map(readMemory));
+    const sizes = await Promise.all([`${agent.pid}`, ...children].map(readMemory));
     const sum = (field: "rss" | "pss") =>
       Math.round(sizes.reduce((all, each) => all + each[field], 0));
     report({
@@ -124,14 +124,14 @@ async function measureMemory(programs: Record<string, string>): Promise<void> {
       unit: "MiB",
       processes: sizes.length,
       rss: sum("rss"),
-      agentRss: Math.round(sizes[0].rss),
+      agentRss: Math.round(sizes[0]?.rss ?? 0),
       pss: sum("pss"),
     });
   }
 }
 
 /** Returns a process's resident and proportional sizes, in MiB. */
-async function readMemory(pid: number | string): Promise<Record<"rss" | "pss", number>> {
+async function readMemory(pid: string): Promise<Record<"rss" | "pss", number>> {
   const text = await readFile(`/proc/${pid}/smaps_rollup`, "utf8");
   const read = (name: string) =>
     Number(new RegExp(`^${name}: +(\\d+)`, "m").exec(text)?.[1]) / 1024;

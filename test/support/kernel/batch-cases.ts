@@ -72,7 +72,7 @@ const leavesSameSets: BatchCase = async (nft, numRuns) => {
     assert(await load(fullScript(batched) + fullScript(scripted)));
     for (const commands of transactions) {
       const transaction = commands.map(({ verb, addresses: elements }) => ({
-        kind: "elements",
+        kind: "elements" as const,
         verb,
         set: setOf(elements.join()),
         elements,

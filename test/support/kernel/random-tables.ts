@@ -8,7 +8,9 @@ import { readNftListing } from "./nft-listing.ts";
 const group = fc.oneof(fc.constantFrom(0, 0xffff), fc.nat(0xffff));
 const ipv4 = fc.tuple(group, group).map(formatIp);
 // nft prints the addresses in ::/80 with a dotted end.
-const ipv6 = fc.tuple(fc.integer({ min: 1, max: 0xffff }), ...Array(7).fill(group)).map(formatIp);
+const ipv6 = fc
+  .tuple(fc.integer({ min: 1, max: 0xffff }), fc.array(group, { minLength: 7, maxLength: 7 }))
+  .map((groups) => formatIp(groups.flat()));
 const mac = fc
   .uint8Array({ minLength: 6, maxLength: 6 })
   .map((bytes) => Buffer.from(bytes).toString("hex").replace(/..\B/g, "$&:"));
@@ -32,11 +34,16 @@ const elementsOf = (elements: readonly string[]) =>
 
 const plainSet = fc
   .tuple(
-    fc.array(fc.constantFrom(...Object.keys(KEYS)), { minLength: 1, maxLength: 3 }),
+    fc.array(fc.constantFrom(...(Object.keys(KEYS) as (keyof typeof KEYS)[])), {
+      minLength: 1,
+      maxLength: 3,
+    }),
     fc.constantFrom("set", "counted", "map"),
   )
   .chain(([types, kind]) => {
-    const key = fc.tuple(...types.map((type) => KEYS[type])).map((parts) => parts.join(" . "));
+    const key = fc
+      .tuple(...types.map((type): fc.Arbitrary<unknown> => KEYS[type]))
+      .map((parts) => parts.join(" . "));
     const rest = {
       set: comment,
       counted: packets.map((text) => ` ${text}`),
@@ -87,7 +94,7 @@ const tables = fc.tuple(
 );
 
 /** nft prints a range as an address or a prefix if it can, and also prints a counter's bytes. */
-function normalize(element, isInterval: boolean): string {
+function normalize(element: ReturnType<typeof JSON.parse>, isInterval: boolean): string {
   if (!isInterval)
     return JSON.stringify(element, (key, value) => (key === "bytes" ? undefined : value));
   if (element.range) return element.range.map(numberOf).join();
@@ -104,13 +111,14 @@ export async function listsLikeNft(nft: readonly string[], numRuns: number): Pro
     assert.equal((await runNft(nft, ["-f", "-"], script)).errorText, "");
     const { lister } = new TableDriver({ table, nft });
     const ours = await lister.listFull().finally(() => lister.close());
+    assert(ours);
     const theirs = readNftListing((await runNft(nft, ["-j", "-n", "list", "table", table])).output);
     const [actual, expected] = [ours, theirs].map(({ chains, rules, members }) => ({
       chains,
       rules,
       members: new Map(
         Array.from(members, ([name, elements]) => {
-          const isInterval = contents[Number(name.slice(1))].includes("flags interval");
+          const isInterval = contents[Number(name.slice(1))]?.includes("flags interval") === true;
           return [name, elements.map((each) => normalize(each, isInterval)).sort()];
         }),
       ),

@@ -9,14 +9,14 @@ import {
 } from "@ringwall/agent";
 import type { WorkloadPolicy } from "@ringwall/wire";
 
-/** Where this host's agent keeps its state, and the nft binary that it uses. */
+/** Where this host's agent keeps its state, and the nft binary with which to remove its rules. */
 interface AgentPaths {
   readonly stateDir: string;
-  readonly nft: string;
+  readonly nft?: string;
 }
 
 /** Returns this host's nftables backend, for inspecting or removing rules. */
-export function localBackend({ stateDir, nft }: AgentPaths): NftablesBackend {
+export function localBackend({ stateDir, nft = "nft" }: AgentPaths): NftablesBackend {
   return new NftablesBackend({ directory: stateDir, compile: {}, nft: [nft] });
 }
 

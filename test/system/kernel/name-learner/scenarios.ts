@@ -205,10 +205,10 @@ export const SCENARIOS: Scenarios = {
     await once(agent.stdout, "data");
     const readQueue = () =>
       readFileSync("/proc/net/netfilter/nfnetlink_queue", "utf8").trim().split(/\s+/).map(Number);
-    const [, relayPid] = readQueue();
+    const [, relayPid = Number.NaN] = readQueue();
     process.kill(relayPid, "SIGSTOP");
     const asking = host.ask();
-    await until(() => readQueue()[2] > 0);
+    await until(() => Number(readQueue()[2]) > 0);
     agent.kill("SIGKILL");
     await once(agent, "exit");
     process.kill(relayPid, "SIGCONT");

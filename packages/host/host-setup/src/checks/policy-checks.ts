@@ -29,7 +29,7 @@ export async function policyChecks(
   const stored = await new FileStore(ANY_WORKLOAD, stateDir).load().catch(() => undefined);
   const record = stored?.record;
   const { interfaces, domains } = patternsIn(record?.policy);
-  const isInFile = record !== undefined && (await isOnlyInFile({ stateDir, nft: "nft" }, record));
+  const isInFile = record !== undefined && (await isOnlyInFile({ stateDir }, record));
   const isEnforced = record?.policy.mode === EnforcementMode.ENFORCED;
   return [
     ...(isInFile ? fileBackendChecks(isEnforced) : []),

@@ -13,7 +13,6 @@ import { type Command, Option } from "commander";
 export interface LocalOptions {
   readonly workload?: string;
   readonly stateDir: string;
-  readonly nft: string;
 }
 
 export function stateDirOption(): Option {
@@ -39,8 +38,7 @@ export function addLocalOptions(command: Command): Command {
         "RINGWALL_WORKLOAD",
       ),
     )
-    .addOption(stateDirOption())
-    .addOption(new Option("--nft <binary>", "nft binary").default("nft").env("RINGWALL_NFT"));
+    .addOption(stateDirOption());
 }
 
 /** Loads the state that this host's agent has stored on disk. Its faults include those of the guests. */

@@ -1,19 +1,20 @@
 /** What a drift check reads while nothing changes, and that it still finds every change. */
-import type { Socket } from "node:net";
 import type { NftablesGuestBackend } from "@ringwall/agent";
 import { inNetns } from "@ringwall/devenv";
+import { EventSocket, RequestSocket, typeOf } from "@ringwall/netlink";
 import { GUEST_TABLE, NO_DRIFT, regularChain, TableDriver } from "@ringwall/nftables";
 import { eventually } from "@ringwall/testkit";
 import fc from "fast-check";
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from "vitest";
 import { PORT_TABLE } from "../../../packages/host/guest-tables/src/ports/port-table.ts";
 import { NftLister } from "../../../packages/host/nftables/src/driver/nftables-lister.ts";
-import { ChildRecorder } from "../../support/kernel/child-recorder.ts";
 import { GuestLab, guestBody } from "../../support/kernel/guest-lab.ts";
 import { enforced } from "../../support/kernel/policies.ts";
 import { SEED } from "../../support/seed.ts";
 import { kernelSuite } from "./kernel-suite.ts";
 
+/** NFNL_SUBSYS_NFTABLES, the high byte of the type of a message. */
+const NFTABLES = 10;
 const HARMLESS = [
   "add table inet other; delete table inet other",
   `add chain ${GUEST_TABLE} other; delete chain ${GUEST_TABLE} other`,
@@ -31,18 +32,13 @@ const HARMFUL = [
 
 kernelSuite("drift checks on an idle host", () => {
   let lab: GuestLab;
-  let children: ChildRecorder;
-  const listedBytes = () =>
-    children.relays("requests").reduce((sum, { stdout }) => sum + (stdout as Socket).bytesRead, 0);
 
   beforeAll(async () => {
     lab = await GuestLab.open("ic");
     await lab.sh("node", "ip link delete cni0", "ip route add 10.9.0.0/24 dev routed1");
-    children = new ChildRecorder();
   });
 
   afterAll(async () => {
-    children?.[Symbol.dispose]();
     await lab?.[Symbol.asyncDispose]();
   });
 
@@ -73,21 +69,21 @@ kernelSuite("drift checks on an idle host", () => {
     });
   }
 
-  it("reads the same bytes for 5 and 50 guests, also while other tables change", async () => {
-    const costOf = async (guests: number) => {
+  it("makes the same dumps for 5 and 50 guests, and none of a table, also while other tables change", async () => {
+    const dumpsOf = async (guests: number) => {
       const backend = await start(guests);
-      const [bytes, started] = [listedBytes(), children.relays("requests").length];
       await lab.nft("node", "table inet busy { chain input { counter; }; }");
+      using dump = vi.spyOn(RequestSocket.prototype, "dump");
+      using structure = vi.spyOn(NftLister.prototype, "dumpStructure");
       expect(await backend.repairDrift()).toEqual(NO_DRIFT);
       backend.close();
-      return {
-        bytes: listedBytes() - bytes,
-        started: children.relays("requests").length - started,
-      };
+      expect(structure).not.toHaveBeenCalled();
+      // Links and routes are dumped again whenever the kernel reports a late carrier or address.
+      return dump.mock.calls
+        .map(([request]) => typeOf(request))
+        .filter((type) => type >> 8 === NFTABLES);
     };
-    const few = await costOf(5);
-    expect(few.bytes).toBeLessThan(1000);
-    expect(await costOf(50)).toEqual({ bytes: few.bytes, started: 0 });
+    expect(await dumpsOf(50)).toEqual(await dumpsOf(5));
   });
 
   it("repairs each harmful edit at the very next check, in any order", {
@@ -104,13 +100,9 @@ kernelSuite("drift checks on an idle host", () => {
     }
   });
 
-  it.each([
-    ["monitor", "SIGSTOP"],
-    ["monitor", "SIGKILL"],
-    ["requests", "SIGKILL"],
-  ] as const)("repairs an edit after the %s relays got %s", async (purpose, signal) => {
+  it("repairs an edit while the monitor cannot catch up with its events", async () => {
     const backend = await start(2);
-    for (const relay of children.relays(purpose)) relay.kill(signal);
+    using _ = vi.spyOn(EventSocket.prototype, "catchUp").mockResolvedValue(false);
     await lab.nft("node", OPENING);
     expect((await backend.repairDrift()).detail).toBe("chains or rules differ");
   });

@@ -2,12 +2,12 @@
 import { execFileSync } from "node:child_process";
 import type { NftablesGuestBackend } from "@ringwall/agent";
 import { inNetns } from "@ringwall/devenv";
+import { RequestSocket, typeOf } from "@ringwall/netlink";
 import { GUEST_TABLE } from "@ringwall/nftables";
 import { eventually } from "@ringwall/testkit";
 import { GuestGapKind } from "@ringwall/wire";
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from "vitest";
 import { surveyDocker } from "../../../packages/host/guest-tables/src/gaps/docker-survey.ts";
-import { RequestSocket, typeOf } from "../../../packages/host/netlink/src/index.ts";
 import { ChildRecorder } from "../../support/kernel/child-recorder.ts";
 import { serve } from "../../support/kernel/echo-calls.ts";
 import { ADDRESSES, GuestLab } from "../../support/kernel/guest-lab.ts";

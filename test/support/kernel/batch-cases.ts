@@ -15,6 +15,7 @@ import { runNft } from "../../../packages/host/nftables/src/driver/run-nft.ts";
 import { commitBatch, encodeBatch } from "../../../packages/host/nftables/src/netlink/batch.ts";
 import { parseTableId } from "../../../packages/host/nftables/src/netlink/messages.ts";
 import { ChildRecorder } from "./child-recorder.ts";
+import { changesConnections, changesLinks, sendsProbes } from "./netlink-cases.ts";
 import { listsLikeNft } from "./random-tables.ts";
 
 /** `runs` is the number of runs of a property. */
@@ -129,5 +130,8 @@ const recognizesOwnBatches: BatchCase = async (nft) => {
 export const BATCH_CASES: Readonly<Record<string, BatchCase>> = {
   "netlink and nft accept the same transactions and leave the same sets": leavesSameSets,
   "a random table is listed as nft lists it": (nft, runs) => listsLikeNft(nft, 4 * runs),
+  "tracked connections are listed, invalidated and deleted": changesConnections,
+  "links, routes and neighbours are read and changed": changesLinks,
+  "a probe has its priority": sendsProbes,
   "the driver tells its own batches from other transactions": recognizesOwnBatches,
 };

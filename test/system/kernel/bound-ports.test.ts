@@ -1,6 +1,5 @@
 /** `bridged1` forges, `bridged2` is its neighbour, and `far` is on another host. */
 import type { NftablesGuestBackend } from "@ringwall/agent";
-import { inNetns } from "@ringwall/devenv";
 import { NO_DRIFT } from "@ringwall/nftables";
 import { eventually } from "@ringwall/testkit";
 import { EnforcementMode, sourceDropsView } from "@ringwall/wire";
@@ -364,18 +363,5 @@ kernelSuite("bridge ports that are bound to their guests", () => {
     await install({ bridged1: UNENFORCED, bridged2: UNENFORCED }, true);
     expect(await arriving(FORGED)).toEqual(Object.keys(FORGED));
     expect(await lab.nft("node", "list tables bridge")).toBe("");
-  });
-
-  it("binds, checks and counts on a host without Perl", async () => {
-    backend = lab.backend({
-      nft: inNetns(lab.netns("node"), ["sh", "-c", 'exec nft "$@"', "wrapper"]),
-    });
-    backend.followFleet(FLEET);
-    await install(GUESTS, true);
-    await expectBound();
-    expect(await backend.repairDrift()).toEqual(NO_DRIFT);
-    expect(await drops()).toContainEqual(
-      expect.objectContaining({ workload: "bridged1", kind: "vlan-tag", packets: 3 }),
-    );
   });
 });

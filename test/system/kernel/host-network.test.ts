@@ -141,6 +141,32 @@ kernelSuite("the host's network over rtnetlink", () => {
     );
   });
 
+  it("lists the same routes if the kernel does not expand next-hop objects", async () => {
+    await lab.sh(
+      "node",
+      "ip nexthop add id 4 via fd50::4 dev br1",
+      "ip route add 10.65.0.0/16 nhid 4",
+      "ip route add fd65::/32 nhid 4",
+    );
+    const expanded = sorted(await listAllRoutes(netns));
+    const setMode = (mode: number) =>
+      lab.sh("node", `echo ${mode} > /proc/sys/net/ipv4/nexthop_compat_mode`);
+    await setMode(0);
+    onTestFinished(() => setMode(1));
+    expect(await lab.sh("node", "ip route show 10.64.0.0/16")).not.toContain("via");
+    expect(sorted(await listAllRoutes(netns))).toEqual(expanded);
+  });
+
+  it("trusts an advertised default route only if a network manager has installed it", async () => {
+    await lab.sh("node", "ip route add default via fd50::2 dev br1 metric 7 proto ra");
+    onTestFinished(() => lab.sh("node", "ip route delete default via fd50::2 dev br1 metric 7"));
+    const reader = new NetworkReader({ netns, read: (path) => lab.sh("node", `cat ${path}`) });
+    for (const acceptsRa of [1, 0]) {
+      await lab.sh("node", `echo ${acceptsRa} > /proc/sys/net/ipv6/conf/br1/accept_ra`);
+      expect((await reader.read()).routes.trustedUplinks.includes("br1")).toBe(acceptsRa === 0);
+    }
+  });
+
   it("lists neighbours and forwarding entries as ip and bridge do", async () => {
     const indexes = await readIndexes();
     const neighbour = ({ dev, dst, lladdr, state = [] }) => ({

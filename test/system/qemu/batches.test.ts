@@ -1,4 +1,4 @@
-/** Writes set elements and lists random tables over netlink, on the kernel of each Debian release. */
+/** Sends the agent's netlink requests on the kernel of each Debian release. */
 import { mkdtemp } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

@@ -31,7 +31,6 @@ export {
   type HostLinks,
   hasSourceAddress,
   interfaceAddresses,
-  type ListInterfaces,
   readInterfaceAddresses,
   readRoutableAddresses,
 } from "./own-addresses.ts";

@@ -1,7 +1,9 @@
 /** Dumps the host's unicast routes, with one entry for each next hop. */
+import { isIpv6 } from "@ringwall/addresses";
 import { hasErrno, type Netns } from "@ringwall/netlink";
 import { listCached } from "./events/listing-cache.ts";
 import { dump } from "./rtnetlink/dump.ts";
+import { NEXT_HOP_DUMP, type NextHop } from "./rtnetlink/next-hop-messages.ts";
 import { type Route, routeDump } from "./rtnetlink/route-messages.ts";
 
 /** Lists the main table of IPv4, and all tables of IPv6. The result is never reused. */
@@ -25,5 +27,24 @@ async function dumpRoutes(netns: Netns, ipv4Tables: "main" | "all"): Promise<Rou
     }),
     dump(netns, routeDump("ipv6", "all")),
   ]);
-  return [...ipv4, ...ipv6];
+  const routes = [...ipv4, ...ipv6];
+  if (routes.every(({ nextHop }) => nextHop === undefined)) return routes;
+  const hops = new Map((await dump(netns, NEXT_HOP_DUMP)).map((hop) => [hop.id, hop]));
+  return routes.flatMap((route) => expand(route, hops));
+}
+
+/** Does what the kernel does unless net.ipv4.nexthop_compat_mode is 0. */
+function expand({ nextHop, ...route }: Route, hops: ReadonlyMap<number, NextHop>): Route[] {
+  if (nextHop === undefined) return [route];
+  return [nextHop, ...(hops.get(nextHop)?.members ?? [])].flatMap((id) => {
+    const { link, gateway } = hops.get(id) ?? {};
+    if (link === undefined) return [];
+    const isSameFamily = gateway !== undefined && isIpv6(gateway) === isIpv6(route.prefix);
+    return {
+      ...route,
+      link,
+      hasGateway: gateway !== undefined,
+      gateway: isSameFamily ? gateway : undefined,
+    };
+  });
 }

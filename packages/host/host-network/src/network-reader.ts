@@ -5,6 +5,7 @@ import { type BridgeRole, classifyBridges } from "./bridges.ts";
 import { type Link, listLinks, readLinksAgain } from "./links.ts";
 import { listMainRoutes } from "./list-routes.ts";
 import { RouteTable } from "./routes.ts";
+import type { Route } from "./rtnetlink/route-messages.ts";
 import { type HostSurvey, NO_SURVEY, surveyHost } from "./survey.ts";
 
 /** Returns a file of the host's network namespace, or undefined if it cannot be read. */
@@ -78,7 +79,11 @@ export class NetworkReader {
   async read(): Promise<HostNetwork> {
     const listed = await listMainRoutes(this.netns);
     const links = await listLinks(this.netns);
-    const routes = new RouteTable(listed, links, this.#survey.sideRoutes);
+    const routes = new RouteTable(
+      await this.#trustManaged(listed, links),
+      links,
+      this.#survey.sideRoutes,
+    );
     const names = links.map(({ name }) => name).sort();
     return {
       routes,
@@ -125,6 +130,24 @@ export class NetworkReader {
     const network = await this.read();
     this.#surveyed = routedLinks(network.routes);
     return { ...network, isSurveyed: true };
+  }
+
+  /**
+   * A network manager marks its routes as advertised too, but turns off the kernel's handling of
+   * advertisements on its links. Its administrator has chosen those links, so their routes count.
+   */
+  async #trustManaged(routes: readonly Route[], links: readonly Link[]): Promise<readonly Route[]> {
+    const advertised = new Set(
+      routes.flatMap(({ isAdvertised, link }) => (isAdvertised ? link : [])),
+    );
+    const managed = new Set<number>();
+    for (const { index, name } of links.filter((each) => advertised.has(each.index))) {
+      if ((await this.#read(`/proc/sys/net/ipv6/conf/${name}/accept_ra`))?.trim() === "0")
+        managed.add(index);
+    }
+    return routes.map((route) =>
+      managed.has(route.link) ? { ...route, isAdvertised: false } : route,
+    );
   }
 }
 

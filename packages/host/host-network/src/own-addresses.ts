@@ -5,14 +5,11 @@ import { packetCidr, interfaceAddresses as routableAddresses } from "@ringwall/a
 import { type BridgeRole, isPrivate, readBridgeRole, roleByName } from "./bridges.ts";
 import { readLocalRoutes } from "./local-routes.ts";
 
-/** Returns the host's addresses by interface, as `os.networkInterfaces` does. */
-export type ListInterfaces = () => NodeJS.Dict<readonly { readonly address: string }[]>;
-
 const UNROUTABLE = /^(127\.|169\.254\.|::1$|fe80:)/;
 
 /** Returns the addresses of all interfaces. */
-export function interfaceAddresses(list: ListInterfaces = networkInterfaces): readonly string[] {
-  return Object.values(list())
+export function interfaceAddresses(): readonly string[] {
+  return Object.values(networkInterfaces())
     .flatMap((entries) => entries ?? [])
     .map(({ address }) => address);
 }

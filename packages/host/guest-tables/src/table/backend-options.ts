@@ -1,5 +1,5 @@
 import type { NameLearner } from "@ringwall/domain-names";
-import type { ListInterfaces, ReadHostFile } from "@ringwall/host-network";
+import type { ReadHostFile } from "@ringwall/host-network";
 import type { ReadOwnAddresses } from "@ringwall/host-table";
 import type { AlwaysAccept, Conntrack } from "@ringwall/nftables";
 
@@ -14,8 +14,6 @@ export interface NftablesGuestBackendOptions {
   readonly logPerSecond?: number;
   /** Reads /proc. Default: those of this process's network namespace. */
   readonly readHostFile?: ReadHostFile;
-  /** Lists the host's addresses. Default: those of this process's network namespace. */
-  readonly listInterfaces?: ListInterfaces;
   /** Absent if the host serves nothing. */
   readonly ownAddresses?: ReadOwnAddresses | undefined;
   /** Returns the TCP ports on which this agent reaches NATS. */

@@ -115,8 +115,7 @@ export class NftablesGuestBackend implements GuestBackend {
     const host = { nft, commandOf, warn, read: this.#read, network };
     this.#masquerades = new MasqueradeFinder({ ...host, conntrack, pool: options.routedPool });
     this.#containers = new ContainerSurvey({ ...host, directory: options.directory });
-    const localAddresses = () => interfaceAddresses(options.listInterfaces);
-    this.#releases = new PendingReleases({ conntrack, localAddresses });
+    this.#releases = new PendingReleases({ conntrack, localAddresses: interfaceAddresses });
     const awaitsLink = () => this.#awaitsLink;
     this.#sources = new SourceChecks({
       directory: options.directory,

@@ -52,7 +52,6 @@ export class NetworkMonitor {
   #socket: EventSocket | undefined;
   /** Set while the socket cannot be opened. */
   #failure: { readonly reason: string; readonly retry: NodeJS.Timeout } | undefined;
-  #isDraining = false;
 
   constructor(netns: Netns) {
     this.#netns = netns;
@@ -94,7 +93,7 @@ export class NetworkMonitor {
         netns: this.#netns,
         bufferBytes: BUFFER_BYTES,
         receive: (event) => this.#noteChange(partOf(event)),
-        lost: () => this.#noteLoss(),
+        lost: () => this.#noteAllChanged(),
       });
       for (const group of parts.flatMap((part) => GROUPS[part])) this.#socket.join(group);
       return true;
@@ -122,21 +121,6 @@ export class NetworkMonitor {
   #close(): void {
     void this.#socket?.close();
     this.#socket = undefined;
-  }
-
-  /**
-   * After an overflow, the kernel drops events silently until the socket is empty (`netlink_overrun` in
-   * net/netlink/af_netlink.c). So the watchers are called again at that point.
-   */
-  #noteLoss(): void {
-    this.#noteAllChanged();
-    if (this.#isDraining) return;
-    this.#isDraining = true;
-    setImmediate(async () => {
-      await this.#socket?.catchUp();
-      this.#isDraining = false;
-      this.#noteAllChanged();
-    });
   }
 
   #noteAllChanged(): void {

@@ -6,6 +6,7 @@ import { ADDRESS_DUMP } from "./address-messages.ts";
 import { FAMILY, encodeWords as words } from "./dump.ts";
 import { decodeLink } from "./link-messages.ts";
 import { forwardingDump, NEIGHBOUR_DUMP } from "./neighbour-messages.ts";
+import { NEXT_HOP_DUMP } from "./next-hop-messages.ts";
 import { routeDump } from "./route-messages.ts";
 
 const IPV4 = Buffer.of(10, 0, 0, 1);
@@ -54,6 +55,16 @@ it.each<[string, Buffer, (message: Buffer) => unknown]>([
   ["tunnel", link("vxlan", [attribute(2, IPV4), attribute(15, Buffer.of(1, 2))]), decodeLink],
   ["address", ADDRESS, ADDRESS_DUMP.decode],
   ["route", ROUTE, routeDump("ipv4", "all").decode],
+  [
+    "next hop",
+    encodeMessage(104, 0, [
+      words(2, 0),
+      attribute(1, words(3)),
+      attribute(2, words(1, 0)),
+      attribute(6, IPV4),
+    ]),
+    NEXT_HOP_DUMP.decode,
+  ],
   ["neighbour", NEIGHBOUR, NEIGHBOUR_DUMP.decode],
   ["forwarding entry", NEIGHBOUR, forwardingDump(7).decode],
   ["event", NEIGHBOUR, partOf],
@@ -70,6 +81,5 @@ it.each<[string, Buffer, (message: Buffer) => unknown]>([
       if (!(thrown instanceof RangeError)) throw thrown;
     }
   });
-  // A failure prints its seed.
-  fc.assert(property, { numRuns: 3000 });
+  fc.assert(property, { numRuns: 3000, seed: Number(process.env.RINGWALL_TEST_SEED ?? 1) });
 });

@@ -17,6 +17,7 @@ export const MESSAGE = {
   getNeighbour: 30,
   newNextHop: 104,
   deleteNextHop: 105,
+  getNextHop: 106,
 } as const;
 
 /** The AF_ families. Each fixed header starts with one. */

@@ -15,7 +15,15 @@ import { type Dump, FAMILY, MESSAGE } from "./dump.ts";
 const HEADER = { bytes: 12, length: 1, table: 4, protocol: 5, type: 7, flags: 8 } as const;
 /** `struct rtnexthop`, which starts with its length. */
 const HOP = { bytes: 8, link: 4 } as const;
-const RTA = { target: 1, link: 4, gateway: 5, multipath: 9, table: 15, via: 18 } as const;
+const RTA = {
+  target: 1,
+  link: 4,
+  gateway: 5,
+  multipath: 9,
+  table: 15,
+  via: 18,
+  nextHop: 30,
+} as const;
 const RTN_UNICAST = 1;
 const RTPROT_RA = 9;
 /** Marks an exception that a redirect or a path's MTU has caused. */
@@ -35,6 +43,8 @@ export interface Route {
   readonly gateway: string | undefined;
   /** True if it comes from a router advertisement, which a guest could send. */
   readonly isAdvertised: boolean;
+  /** The id of its next-hop object, if the kernel has left that unexpanded. The link is then 0. */
+  readonly nextHop?: number;
 }
 
 /** Returns the dump of one family's routes, in the main table or in all. */
@@ -68,7 +78,13 @@ function decodeRoute(message: Buffer): Route[] {
   const prefix = `${readAddress(target)}/${length}`;
   const table = attributes[RTA.table]?.readUInt32LE() ?? field(HEADER.table);
   const isAdvertised = field(HEADER.protocol) === RTPROT_RA;
-  return hopsOf(attributes).map(([link, hop]) => {
+  const hops = hopsOf(attributes);
+  const nextHop = attributes[RTA.nextHop]?.readUInt32LE();
+  if (hops.length === 0 && nextHop !== undefined)
+    return [
+      { table, prefix, link: 0, hasGateway: false, gateway: undefined, isAdvertised, nextHop },
+    ];
+  return hops.map(([link, hop]) => {
     const gateway = hop[RTA.gateway];
     const hasGateway = gateway !== undefined || hop[RTA.via] !== undefined;
     return {

@@ -1,4 +1,4 @@
-import { readdirSync, readFileSync } from "node:fs";
+import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { build, type Metafile, type Plugin } from "esbuild";
 import { ENTRY_POINTS } from "../../packages/base/installation/src/programs.ts";
@@ -27,17 +27,6 @@ const COMMON_OPTIONS = {
   metafile: true,
   logLevel: "warning",
 } as const;
-
-/** Replaces `relay-source.ts` with the text of the `relay.pl` beside it. */
-export const EMBED_RELAY: Plugin = {
-  name: "embed-relay",
-  setup(bundler) {
-    bundler.onLoad({ filter: /relay-source\.ts$/ }, ({ path }) => {
-      const text = readFileSync(join(path, "../relay.pl"), "utf8");
-      return { contents: `export const RELAY_SOURCE = ${JSON.stringify(text)};` };
-    });
-  },
-};
 
 /** Chooses jsonc-parser's ES module. Its main file is UMD, whose imports esbuild cannot follow. */
 const JSONC_AS_MODULE: Plugin = {
@@ -80,7 +69,7 @@ export function programPlugins(
   directory: string,
   inputs: Metafile["inputs"] = {},
 ): Plugin[] {
-  const plugins = [shipKoffi(directory, inputs), EMBED_RELAY, JSONC_AS_MODULE];
+  const plugins = [shipKoffi(directory, inputs), JSONC_AS_MODULE];
   return [embedWorkers(root, inputs, plugins), ...plugins];
 }
 

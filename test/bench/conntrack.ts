@@ -56,7 +56,8 @@ export async function bench(): Promise<void> {
       }
     }
     for (const [{ name }, timings] of results) {
-      const longest = (key: keyof Timing) => Math.round(Math.max(...timings.map((each) => each[key])));
+      const longest = (key: keyof Timing) =>
+        Math.round(Math.max(...timings.map((each) => each[key])));
       report({
         bench: "conntrack",
         case: label,

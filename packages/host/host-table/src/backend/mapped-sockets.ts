@@ -1,5 +1,12 @@
 import { AgentError } from "@ringwall/basics";
-import { type AlwaysAccept, type Conntrack, familyOf, L4, listConnections, listEntriesOf } from "@ringwall/nftables";
+import {
+  type AlwaysAccept,
+  type Conntrack,
+  familyOf,
+  L4,
+  listConnections,
+  listEntriesOf,
+} from "@ringwall/nftables";
 import type { WorkloadPolicy } from "@ringwall/wire";
 import { flowsToCut } from "./nftables-cut.ts";
 import type { OwnHostCalls } from "./own-host-calls.ts";

@@ -6,7 +6,17 @@
 import { addressBits } from "@ringwall/addresses";
 import { AgentError } from "@ringwall/basics";
 import { evaluateFlows } from "@ringwall/flow-recorder";
-import { type AlwaysAccept, type Connection, type Conntrack, DIRECTIONS, type Direction, DNS, L4, listConnections, listEntriesOf } from "@ringwall/nftables";
+import {
+  type AlwaysAccept,
+  type Connection,
+  type Conntrack,
+  DIRECTIONS,
+  type Direction,
+  DNS,
+  L4,
+  listConnections,
+  listEntriesOf,
+} from "@ringwall/nftables";
 import { quarantineRole, rulesInOrder, withRules } from "@ringwall/rendered";
 import { EnforcementMode, FlowVerdict, type WorkloadPolicy } from "@ringwall/wire";
 import { withAddressRulesOnly } from "../backend/address-rules.ts";

@@ -61,7 +61,7 @@ const NO_GUESTS: PortGuests = {
 /**
  * Keeps the port table in the kernel while the host has guests other than pods, or must bind ports, and
  * asks silent guests where they are. A failure never holds up the guests' policies: it shows in `gaps`
- * until a repair works.
+ * until a retry works.
  */
 export class PortGuard {
   readonly #options: PortGuardOptions;
@@ -98,6 +98,16 @@ export class PortGuard {
   /** By address, why its guest may use addresses that are not its own. */
   get gaps(): ReadonlyMap<string, string> {
     return this.#gaps;
+  }
+
+  /** Why `retry` has work: a failure has left guests exposed. */
+  get pending(): string | undefined {
+    return this.#followed === undefined ? [...this.#gaps.values()][0] : undefined;
+  }
+
+  /** Brings the table to the guests after a failure, without looking for drift. */
+  async retry(): Promise<void> {
+    await this.#searchAndReport(() => this.#follow());
   }
 
   /** The bridges on which a guest can still draw a neighbour's frames to its own port. */

@@ -140,6 +140,7 @@ export class NftablesGuestBackend implements GuestBackend {
         () => this.#table && this.#releases.problem,
         async () => this.#table && this.#endReleased(this.#table.source),
       ),
+      this.#ports,
       ...this.#router.deferred,
     ];
   }

@@ -16,9 +16,10 @@ import { PolicyModel } from "@ringwall/kubernetes/policies";
 import { GuestPushSchema } from "@ringwall/wire";
 import { build } from "esbuild";
 import { wholePush } from "../../packages/host/agent/src/guests/testing/pushes.ts";
-import { EMBED_RELAY } from "../../scripts/release/bundles.ts";
+import { programPlugins } from "../../scripts/release/bundles.ts";
 import { SHAPES, type Shape, tenantObjects } from "../support/kubernetes/heavy-tenants.ts";
 import { importedConfiguration, podWorkloads } from "../support/kubernetes/translated-cluster.ts";
+import { ROOT } from "../support/plane/paths.ts";
 import { report, reportMachine } from "./harness.ts";
 
 const IMAGE = process.env.RINGWALL_TEST_IMAGE ?? "ringwall:local";
@@ -42,7 +43,7 @@ export async function bench(): Promise<void> {
       entryPoints: [join(import.meta.dirname, "agent-memory/load.ts")],
       outfile: join(directory, "load.mjs"),
       bundle: true,
-      plugins: [EMBED_RELAY],
+      plugins: programPlugins(ROOT, directory),
       platform: "node",
       format: "esm",
     });

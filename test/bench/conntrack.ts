@@ -1,12 +1,15 @@
 /**
- * Lists 250,000 tracked connections, and ends 10,000. It needs root and the program `conntrack`.
- * RINGWALL_BENCH_BASELINE names a checkout from before netlink, such as 93a5d54f, which then takes part in
- * the same rounds.
+ * Lists 250,000 tracked connections, and ends 10,000, in turns with the previous release. It needs root and
+ * the program `conntrack`.
  */
-import { resolve } from "node:path";
+import { rm } from "node:fs/promises";
 import { inNetns, Netlab } from "@ringwall/devenv";
 import { Conntrack, listConnections, listEntriesOf } from "@ringwall/nftables";
 import { packagePath } from "../../scripts/workspace.ts";
+import {
+  PREVIOUS_COMMIT,
+  unpackRelease,
+} from "../release/compatibility/released-agent/unpack-release.ts";
 import { addEntries, type EntryRange, runConntrack } from "../support/kernel/conntrack-entries.ts";
 import { percentiles } from "../support/timing.ts";
 import { report, reportMachine, threadCpu } from "./harness.ts";
@@ -37,8 +40,9 @@ export async function bench(): Promise<void> {
   reportMachine("conntrack");
   await using lab = await Netlab.open("ct");
   const { netns } = await lab.addHost("host", []);
-  const root = process.env.RINGWALL_BENCH_BASELINE;
-  const builds = [current(netns), ...(root ? [await baseline(resolve(root), netns)] : [])];
+  const root = await unpackRelease(PREVIOUS_COMMIT);
+  const builds = [current(netns), await baseline(root, netns)];
+  await rm(root, { recursive: true });
   const countEntries = async () => Number(await runConntrack(netns, ["-C"]));
 
   async function measure(

@@ -5,9 +5,8 @@
  */
 import { execFile } from "node:child_process";
 import { mkdirSync, writeFileSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { dirname, join, resolve } from "node:path";
 import { promisify } from "node:util";
-import { buildUnpacked } from "../../scripts/release/unpacked-package.ts";
 import { NODE } from "../support/cli/command.ts";
 import { ControlPlane } from "../support/plane/control-plane.ts";
 import type { Reported } from "../support/plane/operator.ts";
@@ -35,7 +34,10 @@ export async function bench(): Promise<void> {
   await using plane = await ControlPlane.start();
   const { directory } = plane;
   const roots = BASELINE === undefined ? [ROOT] : [ROOT, BASELINE];
-  for (const [at, root] of roots.entries()) await buildUnpacked(root, join(directory, `cli-${at}`));
+  for (const [at, root] of roots.entries()) {
+    const { buildUnpacked } = await import(resolve(root, "scripts/release/unpacked-package.ts"));
+    await buildUnpacked(root, join(directory, `cli-${at}`));
+  }
   const time = async (at: number, line: string, nodeArgs: readonly string[] = []) => {
     const beganMs = performance.now();
     const args = [...nodeArgs, join(directory, `cli-${at}/command.cjs`), ...line.split(" ")];

@@ -44,7 +44,7 @@ export const AGENT_OPTIONS = ownOptions("RINGWALL_", {
   cutEstablished: choice(
     "no",
     ["yes", "no"],
-    "yes: cut established connections that a new policy does not allow, and reset those of TCP (needs conntrack)",
+    "yes: cut established connections that a new policy does not allow, and reset those of TCP",
   ),
   driftIntervalMs: count(
     DRIFT_MS,

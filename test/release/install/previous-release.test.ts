@@ -1,10 +1,9 @@
 // Upgrades a host whose agent of 0.8.0 enforces a policy with the help of Perl.
 import { execFileSync } from "node:child_process";
-import { readFile, rm, writeFile } from "node:fs/promises";
+import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import { expect, it } from "vitest";
 import { bundlePrograms } from "../../../scripts/release/bundles.ts";
-import { packagePath } from "../../../scripts/workspace.ts";
 import { PREVIOUS_COMMIT, unpackRelease } from "../compatibility/released-agent/unpack-release.ts";
 import type { Machine } from "./machine.ts";
 import { missingPrerequisites } from "./prerequisites.ts";
@@ -17,10 +16,6 @@ const LIST_PROCESSES = `for pid in $(cat /sys/fs/cgroup/system.slice/ringwall-ag
 async function buildOldPackage(host: Machine): Promise<void> {
   const root = await unpackRelease(PREVIOUS_COMMIT);
   try {
-    // That release's bundler embedded its Perl program in this way.
-    const source = packagePath(root, "nftables/src/netlink/relay-source.ts");
-    const perl = await readFile(join(source, "../relay.pl"), "utf8");
-    await writeFile(source, `export const RELAY_SOURCE = ${JSON.stringify(perl)};`);
     await bundlePrograms(root, join(root, "programs"), ["agent", "ringwall"]);
     execFileSync("cp", ["-r", join(root, "programs"), host.path("root")]);
   } finally {

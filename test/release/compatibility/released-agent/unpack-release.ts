@@ -1,6 +1,6 @@
 import { execFile } from "node:child_process";
 import { existsSync } from "node:fs";
-import { mkdir, mkdtemp, readFile, symlink } from "node:fs/promises";
+import { mkdir, mkdtemp, readFile, symlink, writeFile } from "node:fs/promises";
 import { createRequire } from "node:module";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
@@ -37,7 +37,15 @@ export async function unpackRelease(
     await mkdir(dirname(link), { recursive: true });
     await symlink(target, link);
   }
+  if (release === PREVIOUS_COMMIT) await embedRelay(root);
   return root;
+}
+
+/** Does what the bundler of 0.8.0 did with its Perl program, so that today's can bundle that release. */
+async function embedRelay(root: string): Promise<void> {
+  const source = packagePath(root, "nftables/src/netlink/relay-source.ts");
+  const perl = await readFile(join(source, "../relay.pl"), "utf8");
+  await writeFile(source, `export const RELAY_SOURCE = ${JSON.stringify(perl)};`);
 }
 
 /** Loads a module of an unpacked release. `path` starts with the name of its package. */

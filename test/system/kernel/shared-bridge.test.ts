@@ -1,9 +1,13 @@
 /** A VM on the uplink's bridge, listed by one address. `bridged1` is the VM, and `bridged2` its neighbour. */
+
+import { rm, writeFile } from "node:fs/promises";
+import { join } from "node:path";
 import type { NftablesGuestBackend } from "@ringwall/agent";
 import { inNetns } from "@ringwall/devenv";
 import { eventually } from "@ringwall/testkit";
 import { EnforcementMode } from "@ringwall/wire";
 import { afterAll, beforeAll, beforeEach, expect, it } from "vitest";
+import { retryDeferred } from "../../support/kernel/deferred-work.ts";
 import { GuestLab, type GuestRules, type Probe } from "../../support/kernel/guest-lab.ts";
 import { EVERYBODY, withOrdered } from "../../support/kernel/ordered-policies.ts";
 import { enforced, policyOf } from "../../support/kernel/policies.ts";
@@ -303,6 +307,20 @@ kernelSuite("a guest on a shared bridge", () => {
     await install({ bridged1: ISOLATED });
     await check([], [only(0, unicast("far", "bridged1"))]);
     expect(await gaps()).toContain("CONFIG_NF_TABLES_BRIDGE");
+  });
+
+  it("gets its port table from a retry after a passing failure", async () => {
+    const fault = join(lab.directory, "no-bridge-tables");
+    await writeFile(fault, "");
+    const nft = `[ "$*" = "-f -" ] && [ -e ${fault} ] || exec nft "$@"; sed s/^table.bridge/unsupported/ | nft -f -`;
+    backend = lab.backend({ nft: inNetns(lab.netns("node"), ["sh", "-c", nft, "nft"]) });
+    await install({ bridged1: ISOLATED });
+    expect(await gaps()).toContain("CONFIG_NF_TABLES_BRIDGE");
+    await rm(fault);
+    await retryDeferred(backend);
+    expect(await gaps()).not.toContain("CONFIG_NF_TABLES_BRIDGE");
+    expect(await lab.nft("node", "list tables bridge")).toContain("ringwall_ports");
+    expect(backend.deferred.filter(({ pending }) => pending)).toEqual([]);
   });
 
   it("leaves no port table once it is unlisted, even by the next agent", async () => {

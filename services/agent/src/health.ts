@@ -1,8 +1,11 @@
-import { createServer, type Server } from "node:http";
+import type { Server } from "node:http";
 import type { SessionStatus } from "@ringwall/agent";
 import type { NameLearner } from "@ringwall/domain-names";
 import type { ContainerHost } from "./container-host.ts";
 import type { Guests } from "./guests.ts";
+
+// An ESM import would load Node's WebSocket client too, which takes 11 MiB.
+const { createServer } = process.getBuiltinModule("node:http");
 
 /** The data behind the agent's HTTP endpoints. */
 export interface AgentView {

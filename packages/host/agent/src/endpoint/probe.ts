@@ -1,7 +1,9 @@
-import { get } from "node:http";
 import { connect, type Socket } from "node:net";
 import { connect as connectTls } from "node:tls";
 import type { HealthCheck } from "@ringwall/endpointmeta";
+
+// An ESM import would load Node's WebSocket client too, which takes 11 MiB.
+const { get } = process.getBuiltinModule("node:http");
 
 const MAX_HEADER_BYTES = 16 * 1024;
 /** An answer is read up to this size, so that the server sees an orderly close. */

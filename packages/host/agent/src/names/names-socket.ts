@@ -5,9 +5,12 @@
 
 import { once } from "node:events";
 import { type FileHandle, open, rm } from "node:fs/promises";
-import { createServer, get, type IncomingMessage } from "node:http";
+import type { IncomingMessage } from "node:http";
 import { text } from "node:stream/consumers";
 import type { LearnedAddress, NameCounts } from "@ringwall/domain-names";
+
+// An ESM import would load Node's WebSocket client too, which takes 11 MiB.
+const { createServer, get } = process.getBuiltinModule("node:http");
 
 const TIMEOUT_MS = 20_000;
 

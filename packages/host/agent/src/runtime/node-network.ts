@@ -1,10 +1,12 @@
 /** Finds out how a Kubernetes node reaches the pods of other nodes. */
-import { get } from "node:http";
 import { text } from "node:stream/consumers";
 import { addressBits, packetCidr, prefixMatcher } from "@ringwall/addresses";
 import { listAllRoutes, listLinks, type Netns, type Route } from "@ringwall/host-network";
 import { FAMILIES, familyOf } from "@ringwall/nftables";
 import type { NodeNetwork, Tunnel } from "@ringwall/wire";
+
+// An ESM import would load Node's WebSocket client too, which takes 11 MiB.
+const { get } = process.getBuiltinModule("node:http");
 
 const TUNNEL_KINDS = ["vxlan", "ipip", "geneve", "wireguard"];
 /** kube-proxy shows its settings at its default metrics address, in every mode. */

@@ -1,7 +1,7 @@
 import { mkdir, mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterEach, beforeEach, describe, expect, it } from "vitest";
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
 import { NftSession } from "./nftables-session.ts";
 
 /** A fake nft that answers like `nft -i`. As `nft -f -` it saves the script to `piped`. */
@@ -70,14 +70,19 @@ describe("NftSession", () => {
     expect(await readFile(join(directory, "piped"), "utf8")).toBe(LONG);
   });
 
-  it("starts another process after a large script, to free its memory", async () => {
+  it.each([
+    ["a large script", () => session.run(LONG.repeat(100))],
+    ["an idle minute", () => vi.advanceTimersByTime(60_000)],
+  ])("starts another process after %s, to free its memory", async (_, cause) => {
+    vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
+    onTestFinished(() => void vi.useRealTimers());
     session = open("state");
     const pid = () =>
       session.run("note pid\n").then(() => readFile(join(directory, "pid"), "utf8"));
     const first = await pid();
     await session.run(LONG);
     expect(await pid()).toBe(first);
-    await session.run(LONG.repeat(100));
+    await cause();
     expect(await pid()).not.toBe(first);
   });
 

@@ -35,6 +35,8 @@ const MAX_RESPONSES = 2000;
  * nft keeps the memory of its largest command: up to 200 times the size of a script.
  */
 const LARGE_SCRIPT = 64 * 1024;
+/** It ends after this long without a script, because it holds about 9 MiB. */
+const IDLE_MS = 60_000;
 const STDERR_LIMIT = 64 * 1024;
 /** Number of trailing characters of a response that are searched for the sentinel. */
 const TAIL = 4096;
@@ -61,6 +63,7 @@ export class NftSession {
   readonly #file: string;
   #state: State = { kind: "idle" };
   #sentinelCount = 0;
+  #idleTimer: NodeJS.Timeout | undefined;
 
   constructor(options: NftSessionOptions) {
     this.#options = options;
@@ -73,6 +76,16 @@ export class NftSession {
    * respond in time. The script may then have taken effect or not.
    */
   async run(script: string, ending = "", timeoutMs = TIMEOUT_MS): Promise<NftResponse> {
+    clearTimeout(this.#idleTimer);
+    try {
+      return await this.#run(script, ending, timeoutMs);
+    } finally {
+      if (this.#state.kind === "running")
+        this.#idleTimer = setTimeout(() => this.close(), IDLE_MS).unref();
+    }
+  }
+
+  async #run(script: string, ending: string, timeoutMs: number): Promise<NftResponse> {
     const { directory } = this.#options;
     if (this.#state.kind === "idle") await this.#start();
     const state = this.#state;
@@ -121,6 +134,7 @@ export class NftSession {
 
   /** Stops the process. The next script starts a new one. */
   close(): void {
+    clearTimeout(this.#idleTimer);
     if (this.#state.kind === "running") {
       this.#state.child.stdin.end();
       this.#state = { kind: "idle" };

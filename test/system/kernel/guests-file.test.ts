@@ -122,15 +122,16 @@ kernelSuite("an agent with --guests", () => {
 
   it("parks a policy with a peer that nft refuses, and keeps the previous one", async () => {
     const nft = await FaultyNft.make(host.directory);
-    await nft.refuse(host.address());
+    await nft.refuse("192.0.2.0/24");
     await host.agent.stop();
     // Frequent checks reinstall the previous policy, which must not hide the refusal.
     startAgent("--nft", nft.path, "--drift-interval-ms", "2000");
     await allSynced();
-    await ringwall("label", "hv", "role=web");
+    // A single address would not go through nft.
+    await lab.apply(RULESET.replace("role=web }", "role=web }, 192.0.2.0/24"), "--no-wait");
     await awaitStatus("db", "is parked", ({ reason }) => reason === StatusReason.PARKED);
     await expectCalls("silent", "open");
-    await ringwall("label", "hv", "role=hv");
+    await lab.apply(RULESET, "--no-wait");
     await allSynced();
   });
 

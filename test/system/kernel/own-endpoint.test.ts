@@ -1,7 +1,6 @@
 import { join } from "node:path";
 import { NftablesBackend, type NftablesGuestBackend } from "@ringwall/agent";
 import { inNetns, Peer } from "@ringwall/devenv";
-import { Conntrack } from "@ringwall/nftables";
 import type { Canonical } from "@ringwall/rendered";
 import type { WorkloadPolicy } from "@ringwall/wire";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
@@ -222,8 +221,7 @@ kernelSuite("routed calls that pick the caller's own host", () => {
     const backend = new NftablesBackend({
       directory: join(lab.directory, "unprivileged"),
       compile: {},
-      nft: ["unshare", "--map-root-user", "--net", "nft"],
-      conntrack: new Conntrack(inNetns(lab.netns("node"), ["nft"])),
+      nft: inNetns(lab.netns("node"), ["unshare", "--map-root-user", "--net", "nft"]),
       ownAddresses: () => ADDRESSES.node,
     });
     onTestFinished(() => backend.close());

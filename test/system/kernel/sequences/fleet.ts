@@ -170,7 +170,8 @@ export class SequenceFleet extends Lab {
   async #apply(documents: readonly Document[], ...flags: readonly string[]): Promise<boolean> {
     const apply = (some: readonly Document[]) =>
       this.#commit(
-        ["apply", "-f", "-", ...flags],
+        // After a rollback or a release, the modes count as set outside a file.
+        ["apply", "-f", "-", "--allow-drift", "a random step", ...flags],
         some.map((each) => JSON.stringify(each)).join("\n---\n"),
       );
     try {

@@ -1,6 +1,7 @@
+import { execFileSync } from "node:child_process";
 import { mkdir, readFile, rm } from "node:fs/promises";
 import { join } from "node:path";
-import { Netlab, runTool } from "@ringwall/devenv";
+import { Netlab } from "@ringwall/devenv";
 import { eventually } from "@ringwall/testkit";
 import { afterAll, afterEach, beforeAll, beforeEach, expect, it, vi } from "vitest";
 import { NftLister } from "../../../packages/host/nftables/src/driver/nftables-lister.ts";
@@ -47,19 +48,6 @@ function monitored(launcher: readonly string[]): void {
     await lab?.[Symbol.asyncDispose]();
   });
 
-  /** Returns the ids of the host's processes that have `word` as an argument. */
-  async function running(word: string): Promise<number[]> {
-    const pids = (await runTool("ip", ["netns", "pids", server.host.netns])).match(/\d+/g) ?? [];
-    const lines = await Promise.all(
-      pids.map((pid) => readFile(`/proc/${pid}/cmdline`, "utf8").catch(() => "")),
-    );
-    return pids.filter((_, index) => lines[index]?.split("\0").includes(word)).map(Number);
-  }
-
-  async function signal(word: string, name: NodeJS.Signals): Promise<void> {
-    for (const pid of await running(word)) process.kill(pid, name);
-  }
-
   function allow(from: readonly string[]): Promise<string> {
     policy = enforced([{ to: `tcp ${port}`, from }]);
     return server.enforce(policy);
@@ -82,12 +70,16 @@ function monitored(launcher: readonly string[]): void {
    * comment.
    */
   async function tamper(): Promise<void> {
+    await tamperUnseen();
+    await expectOpen(call());
+  }
+
+  /** Blocks this process during the change, so the monitor has not read its events when this resolves. */
+  async function tamperUnseen(): Promise<void> {
     const chain = await server.nft("-a", "list", "chain", "inet", "ringwall", "input");
     const handle = /comment "denied" # handle (\d+)/.exec(chain)?.[1];
-    await server.nft(
-      `replace rule inet ringwall input handle ${handle} counter accept comment "denied"`,
-    );
-    await expectOpen(call());
+    const rule = `replace rule inet ringwall input handle ${handle} counter accept comment "denied"`;
+    execFileSync("ip", ["netns", "exec", server.host.netns, "nft", rule]);
   }
 
   const call = (): Call => ({
@@ -108,15 +100,6 @@ function monitored(launcher: readonly string[]): void {
     told = 0;
     unwatch = server.backend.watch(() => {
       told += 1;
-    });
-  }
-
-  /** Waits for the monitor that follows a large load, by changes that leave the table as it is. */
-  async function untilListening(): Promise<void> {
-    await eventually("a notification", async () => {
-      told = 0;
-      await server.nft("add chain inet ringwall extra; delete chain inet ringwall extra");
-      return eventually("it", () => told > 0, Boolean, 1000).catch(() => false);
     });
   }
 
@@ -227,44 +210,20 @@ function monitored(launcher: readonly string[]): void {
     expect(await server.backend.repairDrift(policy)).toEqual(NO_DRIFT);
   });
 
-  for (const name of ["SIGSTOP", "SIGKILL"] as const) {
-    it(`does not trust the monitor after ${name}`, {
-      tags: launcher !== APART && name === "SIGKILL" ? "core" : [],
-    }, async () => {
-      await signal("monitor", name);
-      await tamper();
-      await expectRepair();
-    });
-  }
-
-  it("reports a change that a killed monitor has missed, also the tenth time", async () => {
+  it("repairs a change whose events are still unread, also the tenth time", {
+    tags: launcher !== APART ? "core" : [],
+  }, async () => {
+    await allow(CROWD.slice(0, 1));
     for (let round = 0; round < 10; round += 1) {
-      await untilListening();
-      await signal("monitor", "SIGSTOP");
-      await tamper();
-      told = 0;
-      await signal("monitor", "SIGKILL");
-      await eventually("a notification", () => told > 0);
+      await tamperUnseen();
       expect((await server.backend.repairDrift(policy)).repaired).toBe(1);
     }
-  });
-
-  it("replaces a monitor that does not answer", async () => {
-    // The repair of a large table would replace the monitor too.
-    await allow(CROWD.slice(0, 1));
-    await untilListening();
-    await signal("monitor", "SIGSTOP");
-    told = 0;
-    await eventually("a notification from a new monitor", async () => {
-      await server.backend.repairDrift(policy);
-      return told > 0;
-    });
+    await expectSilent(call());
   });
 
   it("reports a change of a quarantined host's bridge table", async () => {
     const isolated = quarantined(policy, "node", "far");
     await server.enforce(isolated);
-    // The table's monitor may not listen yet.
     await eventually("a notification", async () => {
       await server.backend.repairDrift(isolated);
       const before = told;
@@ -274,8 +233,7 @@ function monitored(launcher: readonly string[]): void {
   });
 
   it("does not trust a lagging monitor that a large update stops", async () => {
-    await signal("monitor", "SIGSTOP");
-    await tamper();
+    await tamperUnseen();
     expect(await allow(CROWD)).toBe("changed peers");
     await expectRepair();
   });

@@ -60,6 +60,7 @@ export function readdir(path: string): Promise<string[]> {
 }
 
 export function readFile(path: string, encoding?: BufferEncoding): Promise<Buffer | string> {
+  if (path.startsWith("/proc/")) return Promise.reject(new Error("a simulated host has no /proc"));
   return at(path, (disk) => {
     const bytes = Buffer.from(disk.read(path));
     return encoding === undefined ? bytes : bytes.toString(encoding);

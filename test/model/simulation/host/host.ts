@@ -8,7 +8,7 @@ import { directoryOf } from "./paths.ts";
 /** Lets a simulated host schedule work in its agent's process. */
 export interface HostProcess {
   /** Runs `work` in a later step of the process. Never resolves if the process ends first. */
-  wait<T>(work: () => T): Promise<T>;
+  wait<T>(work: () => T | Promise<T>, delayMs?: number): Promise<T>;
   /**
    * Signals that a promise the process awaits has resolved, so it must resume before time advances.
    */

@@ -1,4 +1,4 @@
-import type { Host } from "./host.ts";
+import type { Host, HostProcess } from "./host.ts";
 import { ROOT } from "./paths.ts";
 
 /** The hosts and the clock of one simulated world. */
@@ -8,6 +8,7 @@ export interface Site {
 }
 
 let present: Site = { hosts: new Map(), nowMs: () => 0 };
+let running: HostProcess | undefined;
 
 /** Makes `site` the target of the agent's file, process and clock calls. */
 export function enter(site: Site): void {
@@ -17,6 +18,16 @@ export function enter(site: Site): void {
 /** Returns the current world's virtual time in milliseconds. */
 export function nowMs(): number {
   return present.nowMs();
+}
+
+/** Notes whose promises run next, for the calls that name no path. */
+export function resume(process: HostProcess): void {
+  running = process;
+}
+
+export function runningProcess(): HostProcess {
+  if (running === undefined) throw new RangeError("no agent has run yet");
+  return running;
 }
 
 /** Returns the host that owns a path. Throws RangeError for a path outside the simulation. */

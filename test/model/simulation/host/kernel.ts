@@ -1,5 +1,5 @@
 import type { BodyDigest } from "@ringwall/wire";
-import { afterScript, NoSuchThing, type Table } from "./nft-script.ts";
+import { afterChange, afterScript, type Change, NoSuchThing, type Table } from "./nft-script.ts";
 
 /** Transient kernel failure modes: out of memory, or the nft binary is missing. */
 export type KernelTrouble = "no memory" | "no nft";
@@ -10,6 +10,13 @@ export interface NftAnswer {
   readonly output: string;
   readonly words: string;
 }
+
+const ERRORS = {
+  ENOMEM: "Cannot allocate memory",
+  ENOENT: "No such file or directory",
+  EOPNOTSUPP: "Operation not supported",
+} as const;
+type Errno = keyof typeof ERRORS;
 
 const BODY_CHAIN = "body_";
 const RULES_CHAINS = ["rules_in", "rules_out"];
@@ -55,44 +62,38 @@ export class Kernel {
 
   /** Simulates `nft -f`, or `nft -c -f` if `check` is true. The script is applied atomically. */
   run(script: string, check: boolean): NftAnswer {
-    if (this.trouble !== undefined) return failed("Could not process rule: Cannot allocate memory");
+    if (this.trouble !== undefined) return answer("ENOMEM");
     // This kernel has every option that the agent probes for.
-    if (check && script.startsWith("table inet ringwall_probe "))
-      return { ok: true, output: "", words: "" };
+    if (check && script.startsWith("table inet ringwall_probe ")) return answer(undefined);
+    // Only a check may declare the table dormant.
+    const text = check ? script.replace(" flags dormant;", "") : script;
+    return answer(this.#transact(() => afterScript(this.#table, text), check));
+  }
+
+  /** Applies a netlink batch atomically, or returns why not. That needs no nft. */
+  commit(changes: readonly Change[]): Errno | undefined {
+    if (this.trouble === "no memory") return "ENOMEM";
+    return this.#transact(() => changes.reduce(afterChange, this.#table), false);
+  }
+
+  #transact(apply: () => Table | undefined, check: boolean): Errno | undefined {
     let table: Table | undefined;
     try {
-      // Only a check may declare the table dormant.
-      table = afterScript(this.#table, check ? script.replace(" flags dormant;", "") : script);
+      table = apply();
     } catch (error) {
-      if (error instanceof NoSuchThing) {
-        return failed("Could not process rule: No such file or directory", error.message);
-      }
+      if (error instanceof NoSuchThing) return "ENOENT";
       throw error;
     }
     const body = table === undefined ? undefined : bodyOf(table);
     const hasRules = RULES_CHAINS.some((name) => (table?.chains.get(name) ?? []).length > 0);
-    if (body !== undefined && hasRules && this.#isRefused(body)) {
-      return failed("Could not process rule: Operation not supported");
-    }
+    if (body !== undefined && hasRules && this.#isRefused(body)) return "EOPNOTSUPP";
     if (!check) {
       this.#taken.add(body);
       const wasBare = this.#table === undefined;
       this.#table = table;
       this.#changed(wasBare);
     }
-    return { ok: true, output: "", words: "" };
-  }
-
-  /** Simulates `nft -j list`. `-t` omits set elements. */
-  list(args: readonly string[]): NftAnswer {
-    if (this.trouble !== undefined) {
-      return failed("cache initialization failed: Cannot allocate memory");
-    }
-    // A simulated host has no tables of the bridge family.
-    if (this.#table === undefined || args.includes("bridge"))
-      return failed("No such file or directory");
-    const entries = args.includes("table") ? listing(this.#table, !args.includes("-t")) : [];
-    return { ok: true, output: JSON.stringify({ nftables: entries }), words: "" };
+    return undefined;
   }
 
   #isRefused(body: BodyDigest): boolean {
@@ -114,23 +115,8 @@ function bodyOf({ chains }: Table): BodyDigest | undefined {
   return undefined;
 }
 
-function listing({ sets, chains }: Table, members: boolean): readonly unknown[] {
-  return [
-    ...Array.from(sets, ([name, elem]) => ({ set: members ? { name, elem } : { name } })),
-    ...Array.from(chains, ([name, [first]]) => ({
-      chain: { name, hook: /^type \w+ hook (\w+)/.exec(first ?? "")?.[1] },
-    })),
-    ...Array.from(chains, ([chain, rules]) =>
-      rules
-        .filter((rule) => !rule.startsWith("type "))
-        .map((rule) => {
-          const [expression, comment] = rule.split(' comment "');
-          return { rule: { chain, comment: comment?.slice(0, -1), expr: [expression] } };
-        }),
-    ).flat(),
-  ];
-}
-
-function failed(words: string, line = ""): NftAnswer {
-  return { ok: false, output: "", words: `/dev/stdin:1:1-2: Error: ${words}\n${line}\n^^\n` };
+function answer(errno: Errno | undefined): NftAnswer {
+  if (errno === undefined) return { ok: true, output: "", words: "" };
+  const words = `/dev/stdin:1:1-2: Error: Could not process rule: ${ERRORS[errno]}\n\n^^\n`;
+  return { ok: false, output: "", words };
 }

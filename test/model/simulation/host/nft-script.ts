@@ -2,15 +2,25 @@
 export interface Table {
   /** Elements of each set. */
   readonly sets: ReadonlyMap<string, readonly string[]>;
+  /** The declaration of each set, without its elements. */
+  readonly types: ReadonlyMap<string, string>;
   /** Rules of each chain. */
   readonly chains: ReadonlyMap<string, readonly string[]>;
+}
+
+/** A command that needs no compiling, such as `add element`. */
+export interface Change {
+  readonly verb: string;
+  /** The name of a set or a chain. */
+  readonly name: string;
+  readonly elements: readonly string[];
 }
 
 /** The script refers to a missing object or creates an existing one, so nft rejects all of it. */
 export class NoSuchThing extends Error {}
 
-const NAME = "inet ringwall";
-const EMPTY: Table = { sets: new Map(), chains: new Map() };
+export const TABLE_NAME = "inet ringwall";
+const EMPTY: Table = { sets: new Map(), types: new Map(), chains: new Map() };
 
 /**
  * Applies an agent's nft script as one transaction and returns the resulting table. Throws
@@ -21,21 +31,21 @@ export function afterScript(before: Table | undefined, script: string): Table | 
   const lines = script.split("\n").filter((line) => line.trim() !== "");
   for (let at = 0; at < lines.length; at += 1) {
     const line = lines[at] ?? "";
-    if (line === `create table ${NAME}`) {
+    if (line === `create table ${TABLE_NAME}`) {
       table = table === undefined ? EMPTY : missing(line);
-    } else if (line === `table ${NAME}` || line === `add table ${NAME}`) {
+    } else if (line === `table ${TABLE_NAME}` || line === `add table ${TABLE_NAME}`) {
       table ??= EMPTY;
-    } else if (line === `delete table ${NAME}`) {
+    } else if (line === `delete table ${TABLE_NAME}`) {
       table = undefined;
-    } else if (line === `flush table ${NAME}`) {
-      const { sets, chains } = table ?? missing(line);
-      table = { sets, chains: new Map([...chains.keys()].map((name) => [name, []])) };
-    } else if (line === `table ${NAME} {`) {
+    } else if (line === `flush table ${TABLE_NAME}`) {
+      const { chains, ...rest } = table ?? missing(line);
+      table = { ...rest, chains: new Map([...chains.keys()].map((name) => [name, []])) };
+    } else if (line === `table ${TABLE_NAME} {`) {
       const end = lines.indexOf("}", at);
       table = declared(table ?? EMPTY, lines.slice(at + 1, end));
       at = end;
     } else {
-      table = changed(table, line);
+      table = afterChange(table, parseChange(line));
     }
   }
   return table;
@@ -44,14 +54,15 @@ export function afterScript(before: Table | undefined, script: string): Table | 
 const SET = /^\s*set (\S+) \{(.*)\}$/;
 const CHAIN = /^\s*chain (\S+) \{$/;
 
-function declared({ sets, chains }: Table, lines: readonly string[]): Table {
-  const [allSets, allChains] = [new Map(sets), new Map(chains)];
+function declared({ sets, types, chains }: Table, lines: readonly string[]): Table {
+  const [allSets, allTypes, allChains] = [new Map(sets), new Map(types), new Map(chains)];
   for (let at = 0; at < lines.length; at += 1) {
     const line = lines[at] ?? "";
     const [, set, rest = ""] = SET.exec(line) ?? [];
     const [, chain] = CHAIN.exec(line) ?? [];
     if (set !== undefined) {
       allSets.set(set, elementsOf(/elements = (\{.*?\})/.exec(rest)?.[1] ?? "{}"));
+      allTypes.set(set, rest.replace(/elements = \{.*?\}/, ""));
     } else if (chain !== undefined) {
       const end = lines.findIndex((each, index) => index > at && each.trim() === "}");
       const rules = lines.slice(at + 1, end).map((rule) => rule.trim());
@@ -61,46 +72,46 @@ function declared({ sets, chains }: Table, lines: readonly string[]): Table {
       throw new RangeError(`the simulated nft does not know "${line}" in a table`);
     }
   }
-  return { sets: allSets, chains: allChains };
+  return { sets: allSets, types: allTypes, chains: allChains };
 }
 
 const CHANGE = /^(\w+ \w+) inet ringwall (\S+)(?: (\{.*\}))?$/;
 
-function changed(table: Table | undefined, line: string): Table {
-  const [, verb, name = "", braces = "{}"] = CHANGE.exec(line) ?? [];
-  const { sets, chains } = table ?? missing(line);
-  const elements = () => sets.get(name) ?? missing(line);
+function parseChange(line: string): Change {
+  const [, verb = line, name = "", braces = "{}"] = CHANGE.exec(line) ?? [];
+  return { verb, name, elements: elementsOf(braces) };
+}
+
+/** Returns the table after one command of a script or a batch. */
+export function afterChange(before: Table | undefined, { verb, name, elements }: Change): Table {
+  const refuse = (): never => missing(`${verb} ${TABLE_NAME} ${name}`);
+  const table = before ?? refuse();
+  const { sets, chains } = table;
+  const withElements = (change: (there: readonly string[]) => readonly string[]): Table => ({
+    ...table,
+    sets: new Map(sets).set(name, change(sets.get(name) ?? refuse())),
+  });
   switch (verb) {
     case "add element":
-      return {
-        sets: new Map(sets).set(name, [...new Set([...elements(), ...elementsOf(braces)])]),
-        chains,
-      };
-    case "delete element": {
-      const gone = elementsOf(braces);
-      const there = elements();
-      if (gone.some((element) => !there.includes(element))) missing(line);
-      return {
-        sets: new Map(sets).set(
-          name,
-          there.filter((element) => !gone.includes(element)),
-        ),
-        chains,
-      };
-    }
+      return withElements((there) => [...new Set([...there, ...elements])]);
+    case "delete element":
+      return withElements((there) =>
+        elements.every((element) => there.includes(element))
+          ? there.filter((element) => !elements.includes(element))
+          : refuse(),
+      );
     case "flush set":
-      elements();
-      return { sets: new Map(sets).set(name, []), chains };
+      return withElements(() => []);
     case "delete set":
-      return { sets: without(sets, name) ?? missing(line), chains };
+      return { ...table, sets: without(sets, name) ?? refuse() };
     case "flush chain":
-      return chains.has(name) ? { sets, chains: new Map(chains).set(name, []) } : missing(line);
+      return chains.has(name) ? { ...table, chains: new Map(chains).set(name, []) } : refuse();
     case "add chain":
-      return { sets, chains: new Map(chains).set(name, chains.get(name) ?? []) };
+      return { ...table, chains: new Map(chains).set(name, chains.get(name) ?? []) };
     case "delete chain":
-      return { sets, chains: without(chains, name) ?? missing(line) };
+      return { ...table, chains: without(chains, name) ?? refuse() };
     default:
-      throw new RangeError(`the simulated nft does not know "${line}"`);
+      throw new RangeError(`the simulated nft does not know "${verb}"`);
   }
 }
 

@@ -47,10 +47,6 @@ class Child extends EventEmitter {
 export function spawn(program: string, args: readonly string[]): Child {
   const host = hostOf(program);
   const child = new Child();
-  if (args.includes("monitor")) {
-    // The monitor never reports events, so the agent must rely on its periodic drift check.
-    return child;
-  }
   if (args.includes("-i")) {
     // Behave like an nft built without interactive mode, so the agent spawns one process per
     // script.
@@ -70,8 +66,6 @@ function run({ kernel }: Host, child: Child, args: readonly string[], script: st
   }
   if (args.includes("--version")) {
     end(child, { ok: true, output: "nftables v1.0.9\n", words: "" });
-  } else if (args.includes("list")) {
-    end(child, kernel.list(args));
   } else {
     end(child, kernel.run(script, args.includes("-c")));
   }

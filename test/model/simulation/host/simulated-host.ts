@@ -1,6 +1,6 @@
 import { registerHooks } from "node:module";
 
-/** Modules of these packages get the simulated file system, processes and timers. No simulated host has a boot gate. */
+/** Modules of these packages get the simulated file system, processes, timers and sockets. No simulated host has a boot gate. */
 const ON_HOSTS =
   /\/packages\/(host\/(agent|flow-recorder|guest-tables|host-network|host-table|nftables)\/src\/(?!boot-gate\/)|base\/files\/src\/(derived|durable|journal)-file|base\/basics\/src\/run-program)/;
 
@@ -9,6 +9,8 @@ const here = (file: string) => new URL(file, import.meta.url).href;
 const MODULES: Readonly<Record<string, string>> = {
   "node:fs/promises": here("files.ts"),
   "node:child_process": here("programs.ts"),
+  "node:timers/promises": here("timers.ts"),
+  "@ringwall/netlink": here("netlink.ts"),
 };
 
 const TIME = `import { clearTimeout, performance, setTimeout } from "${here("time.ts")}"; `;

@@ -2,9 +2,11 @@ import { describe, expect, it, vi } from "vitest";
 import type { EstateFile } from "../schedule/estate.ts";
 import { World } from "./world.ts";
 
-// Replace Node's file and process modules, so that the agent's code runs against simulated hosts.
+// Replace files, processes, timers and sockets, so that the agent's code runs against simulated hosts.
 vi.mock("node:fs/promises", () => import("../host/files.ts"));
 vi.mock("node:child_process", () => import("../host/programs.ts"));
+vi.mock("node:timers/promises", () => import("../host/timers.ts"));
+vi.mock("@ringwall/netlink", () => import("../host/netlink.ts"));
 
 describe("a simulated agent", () => {
   it("loads no rules after it has crashed and another process has taken over its host", async () => {

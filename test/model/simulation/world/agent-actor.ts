@@ -11,6 +11,7 @@ import { AGENT_KEY } from "@ringwall/testkit";
 import type { InventoryReport } from "@ringwall/wire";
 import type { GuestHostChecks } from "../check/guest-host-checks.ts";
 import type { Host, HostProcess } from "../host/host.ts";
+import { resume } from "../host/hosts.ts";
 import { AgentGuests } from "./agent-guests.ts";
 
 const CALL_MS = 0.2;
@@ -94,9 +95,9 @@ export class AgentActor implements Reducer, HostProcess {
     return out;
   }
 
-  wait<T>(work: () => T): Promise<T> {
+  wait<T>(work: () => T | Promise<T>, delayMs = CALL_MS + this.#deps.host.callMs): Promise<T> {
     return new Promise((resolve) => {
-      this.#after(CALL_MS + this.#deps.host.callMs, () => {
+      this.#after(delayMs, () => {
         this.goesOn();
         resolve(work());
       });
@@ -104,6 +105,7 @@ export class AgentActor implements Reducer, HostProcess {
   }
 
   goesOn(): void {
+    resume(this);
     this.#deps.goesOn();
   }
 

@@ -1,4 +1,5 @@
 import { describe, expect, it, vi } from "vitest";
+import { nowMs } from "../host/hosts.ts";
 import type { EstateFile } from "../schedule/estate.ts";
 import { World } from "./world.ts";
 
@@ -10,6 +11,8 @@ vi.mock("@ringwall/netlink", () => import("../host/netlink.ts"));
 
 describe("a simulated agent", () => {
   it("loads no rules after it has crashed and another process has taken over its host", async () => {
+    // By the real clock, the agent would yield between two steps, and virtual time would run on.
+    vi.spyOn(performance, "now").mockImplementation(nowMs);
     const world = new World(1, { instances: 1, hurried: false, moves: [] });
     const { host, actor } = world.member("web-1");
     // Stop the other agents. Their activity would let the dead agent's pending work run early and
@@ -48,8 +51,8 @@ describe("a simulated agent", () => {
     world.commit(0, [webLetsIn("tcp")]);
     await until(world, () => actor.life === 2);
     await world.run(5000);
-    // The new process reloads its stored policy once: four transactions, with an empty one between each two.
-    expect(loads).toEqual(Array(7).fill(second));
+    // The new process reloads its stored policy once, in four transactions.
+    expect(loads).toEqual(Array(4).fill(second));
   });
 });
 

@@ -101,11 +101,11 @@ kernelSuite("an autoscaled tier", () => {
     async "restarts its agent"() {
       const instance = pick();
       await tier.ringwall(`label ${instance.id} rack=r7`);
-      const before = (await tier.json("history")).commits.filter(isOwn).length;
+      const before = await countOwnCommits();
       await instance.slot.stopAgent();
       tier.boot(instance);
       await tier.synced([instance.id]);
-      expect((await tier.json("history")).commits.filter(isOwn)).toHaveLength(before);
+      expect(await countOwnCommits()).toBe(before);
     },
     async "reboots, and keeps its labels"() {
       const instance = pick();
@@ -139,8 +139,9 @@ kernelSuite("an autoscaled tier", () => {
     return (await tier.ringwall("audit --limit 1000 --json")).match(/"agent\.join"/g).length;
   }
 
-  function isOwn({ author }: { author: string }): boolean {
-    return author === "ringwall";
+  async function countOwnCommits(): Promise<number> {
+    const { commits } = await tier.json("history --limit 1000");
+    return commits.filter(({ author }) => author === "ringwall").length;
   }
 
   async function probe(signal: AbortSignal): Promise<void> {

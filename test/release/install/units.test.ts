@@ -133,8 +133,8 @@ describe.skipIf(missingPrerequisites().length > 0)("the packaged units", () => {
     "a service that waits for name lookups finds the names after cloud-init on $system has replaced /etc/hosts",
     async ({ unit, order, callerOrder }) => {
       await host.run(`ip route replace default via ${SERVER}`);
-      await server.run(`echo '{ kind: Inventory, name: web-1, workload: web-1, outbounds: [shop/api] }' |
-        ringwall apply -f - --wait`);
+      await server.run(`echo '{ kind: Inventory, name: web-1, workload: web-1, labels: { role: web },
+        outbounds: [shop/api] }' | ringwall apply -f - --wait`);
       await host.waitFor(`getent hosts ${NAME}`);
       // The pause lets a unit that does not wait for cloud-init finish first.
       await addBootUnit(unit, order, `/bin/sh -c 'sleep 3; echo 127.0.0.1 localhost >/etc/hosts'`);

@@ -11,8 +11,9 @@ import { defineTourTests, untilSynced } from "./tour.ts";
 import { CLI, CONSOLE_URL, IMAGE } from "./workstation.ts";
 
 const OLD_IMAGE = "ringwall:released";
-/** The example's scripts are today's, and give each join token a list of services, which 0.3.2 lacks. */
-const DROP_SERVICES = `if (process.argv.includes("--services")) process.argv.splice(process.argv.indexOf("--services"), 2);`;
+/** The example's scripts are today's, and give each join token two options that 0.3.2 lacks. */
+const DROP_OPTIONS = `for (const [option, words] of [["--services", 2], ["--replace", 1]])
+  if (process.argv.includes(option)) process.argv.splice(process.argv.indexOf(option), words);`;
 /** It cannot read today's rules either, so its image has its own. */
 const USE_OLD_RULES = `process.argv = process.argv.map((each) => each === "rules.yaml" ? "/opt/ringwall/rules.yaml" : each);`;
 
@@ -58,7 +59,7 @@ async function buildOldImage(): Promise<void> {
     const cli = join(context, "dist/ringwall.mjs");
     await writeFile(
       cli,
-      (await readFile(cli, "utf8")).replace(/^(#!.*\n)?/, `$&${DROP_SERVICES}\n${USE_OLD_RULES}\n`),
+      (await readFile(cli, "utf8")).replace(/^(#!.*\n)?/, `$&${DROP_OPTIONS}\n${USE_OLD_RULES}\n`),
     );
     const rules = join(context, "dist/rules.yaml");
     await writeFile(rules, await readFile(new URL("long-form-rules.yaml", import.meta.url)));

@@ -10,6 +10,8 @@ const SETTINGS = "/etc/ringwall/agent.env";
 const JOURNALS = "/var/lib/ringwall-control-plane";
 const NAME = "api.shop.ringwall.internal";
 const JOURNAL = "journalctl --sync; journalctl --no-pager";
+/** This machine may have the real cloud-init's SysV script, which only a Perl program can enable. */
+const SYSTEMCTL = "SYSTEMCTL_SKIP_SYSV=1 systemctl";
 
 /** Stand-ins for cloud-init's network stage, with the order that it has on each distribution. */
 const CLOUD_INITS = [
@@ -37,7 +39,7 @@ ExecStart=${command}
 [Install]
 WantedBy=multi-user.target
 END
-    systemctl enable ${name}`);
+    ${SYSTEMCTL} enable ${name}`);
 }
 
 async function doctor(): Promise<{ code: number | null; output: string }> {
@@ -144,7 +146,7 @@ describe.skipIf(missingPrerequisites().length > 0)("the packaged units", () => {
       await host.run(`systemctl is-active ${unit}`);
       expect(await host.run("systemctl show --value -p ActiveState caller")).toBe("active\n");
       expect(await host.run(JOURNAL)).not.toContain("ordering cycle");
-      await host.run(`systemctl disable ${unit} caller`);
+      await host.run(`${SYSTEMCTL} disable ${unit} caller`);
     },
   );
 

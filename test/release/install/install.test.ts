@@ -224,7 +224,7 @@ describe.skipIf(missingPrerequisites().length > 0)("host packages under systemd"
   it("the .deb upgrades the one without a runtime, whose agent then joins from agent.env", async () => {
     await buildPreviousPackage(host, "deb");
     await host.run("dpkg --install old.deb");
-    await site.handOverToken();
+    await site.handOverToken("--replace");
     await host.run(`
       sed -i "s/change-me/web-1/; s#^RINGWALL_JOIN=.*#RINGWALL_JOIN=$(cat web-1.token)#" /etc/ringwall/agent.env
       systemctl enable ringwall-agent`);
@@ -239,7 +239,7 @@ describe.skipIf(missingPrerequisites().length > 0)("host packages under systemd"
     host.upload(releaseFile("*.rpm"));
     // The dependencies are installed, but only dpkg knows that.
     await host.run("rpm --install --nodeps *.rpm; systemctl is-enabled ringwall-rules");
-    await site.handOverToken();
+    await site.handOverToken("--replace");
     await host.run(documented("install=join"));
     await host.waitFor("ringwall agent status | grep 'in force  the stored policy'");
     await site.expectEnforced();
@@ -258,7 +258,7 @@ describe.skipIf(missingPrerequisites().length > 0)("host packages under systemd"
   it("docs/setup/install.md: the tarball installs and enforces", async () => {
     host.upload(releaseFile("*.tar.gz"));
     await host.run(documented("install=tarball"));
-    await site.handOverToken();
+    await site.handOverToken("--replace");
     await host.run(documented("install=join"));
     await host.waitFor("ringwall agent status | grep 'in force  the stored policy'");
     await site.expectEnforced();

@@ -1,9 +1,11 @@
 import { mkdir, readFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import type { LabHost, Netlab } from "@ringwall/devenv";
+import { eventually } from "@ringwall/testkit";
 import { SmallDisk } from "../../support/chaos/small-disk.ts";
 import type { AgentOptions, AgentProcess } from "../../support/kernel/agent-process.ts";
 import { Host, type HostOptions } from "../../support/lab/host.ts";
+import { DEADLINE_MS } from "../../support/lab/lab.ts";
 import { runBootUnit } from "./boot-unit.ts";
 import { FaultyNft } from "./faulty-nft.ts";
 
@@ -23,8 +25,8 @@ export class GuardedHost extends Host {
   readonly faultyNft: FaultyNft;
   readonly disk: SmallDisk;
   /**
-   * The nft that the agent runs. Only one that is named `nft` lets it use netlink, and only the system's
-   * has an interactive mode. With either, it checks its tables at the default interval.
+   * The nft that the agent runs. Only the system's has an interactive mode. With that one, or a wrapper on the
+   * path, it checks its tables at the default interval.
    */
   nftKind: "wrapper" | "wrapper on the path" | "system" = "wrapper";
 
@@ -55,13 +57,18 @@ export class GuardedHost extends Host {
     });
   }
 
-  /** Sends a signal to the agent's child processes, and returns their ids. */
-  async signalHelpers(signal: NodeJS.Signals): Promise<number[]> {
+  /** Sends a signal to the nft that the agent keeps running, and returns the ids of those processes. */
+  async signalNft(signal: NodeJS.Signals): Promise<number[]> {
+    // An idle agent has none, so give it something to repair.
+    await this.nft("add chain inet ringwall stray");
+    const list = () => this.nft("list table inet ringwall");
+    await eventually("a repair", list, (table) => !table.includes("stray"), DEADLINE_MS);
     const pid = this.agent.pid;
-    const listed = await readFile(`/proc/${pid}/task/${pid}/children`, "utf8").catch(() => "");
-    const helpers = listed.split(" ").filter(Boolean).map(Number);
-    for (const helper of helpers) signalIfRunning(helper, signal);
-    return helpers;
+    const listed = await readFile(`/proc/${pid}/task/${pid}/children`, "utf8");
+    const children = listed.split(" ").filter(Boolean).map(Number);
+    if (children.length === 0) throw new Error("no nft runs");
+    for (const child of children) signalIfRunning(child, signal);
+    return children;
   }
 
   /**

@@ -4,8 +4,8 @@ import { type GuardedHost, signalIfRunning } from "./guarded-host.ts";
 
 export interface HostFault {
   readonly name: string;
-  /** Set if it works only on a host whose nft is a wrapper. */
-  readonly needsWrapper?: true;
+  /** Set if it works only on a host with this kind of nft. */
+  readonly needsNft?: "wrapper" | "system";
   /** How long it can keep the agent or the gateway from noticing anything. */
   readonly hidesMs?: number;
   /** Injects the fault, and returns the function that ends it, if it lasts. */
@@ -27,7 +27,7 @@ const nft = (name: string, script: string): HostFault => ({
 
 const failing = (name: string, words: string): HostFault => ({
   name,
-  needsWrapper: true,
+  needsNft: "wrapper",
   begin: async (host) => {
     await host.faultyNft.fail(words);
     return () => host.faultyNft.fix();
@@ -75,20 +75,22 @@ export const HINDERING = {
       return () => agent.signal("SIGCONT");
     },
   },
-  killedHelpers: {
-    name: "the agent's helper processes are killed",
+  killedNft: {
+    name: "the agent's nft is killed",
+    needsNft: "system",
     begin: async (host) => {
-      if ((await host.signalHelpers("SIGKILL")).length === 0) throw new Error("no helper runs");
+      await host.signalNft("SIGKILL");
       return undefined;
     },
   },
-  frozenHelpers: {
-    name: "the agent's helper processes are frozen",
+  frozenNft: {
+    name: "the agent's nft is frozen",
+    needsNft: "system",
     hidesMs: NEXT_CHECK_MS,
     begin: async (host) => {
-      const helpers = await host.signalHelpers("SIGSTOP");
+      const frozen = await host.signalNft("SIGSTOP");
       return () => {
-        for (const helper of helpers) signalIfRunning(helper, "SIGCONT");
+        for (const pid of frozen) signalIfRunning(pid, "SIGCONT");
       };
     },
   },

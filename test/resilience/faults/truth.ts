@@ -47,9 +47,9 @@ export function pairs(): Pair[] {
   const fixed: Pair[] = [
     { host: "tightening", faults: [HINDERING.noMemory, OPENING.deleteTable], commits: false },
     { host: "tightening", faults: [HINDERING.refusing, OPENING.flush], commits: true },
-    { host: "enforced", faults: [HINDERING.killedHelpers, OPENING.flush], commits: false },
-    { host: "enforced", faults: [HINDERING.frozenHelpers, OPENING.edit], commits: false },
-    { host: "tightening", faults: [HINDERING.frozenHelpers, OPENING.flush], commits: false },
+    { host: "enforced", faults: [HINDERING.killedNft, OPENING.flush], commits: false },
+    { host: "enforced", faults: [HINDERING.frozenNft, OPENING.edit], commits: false },
+    { host: "enforced", faults: [HINDERING.frozenNft, OPENING.flush], commits: false },
     { host: "tightening", faults: [HINDERING.killedAgent, OPENING.flushTables], commits: false },
   ];
   const random = seededRandom(SEED);
@@ -57,10 +57,13 @@ export function pairs(): Pair[] {
   const hindering: readonly HostFault[] = Object.values(HINDERING);
   const drawn = Array.from({ length: RANDOM_PAIRS }, (): Pair => {
     const first = pick(hindering);
-    const second = pick([...Object.values(OPENING), HINDERING.fullDisk, HINDERING.noMemory]);
+    const needsSystem = first.needsNft === "system";
+    const others = needsSystem ? [] : [HINDERING.fullDisk, HINDERING.noMemory];
+    const second = pick([...Object.values(OPENING), ...others]);
     const isOpening = !hindering.includes(second);
-    const host =
-      first.needsWrapper || !isOpening ? "tightening" : pick(["enforced", "tightening"] as const);
+    const needsWrapper = first.needsNft === "wrapper" || !isOpening;
+    const hosts: readonly HostState[] = needsWrapper ? ["tightening"] : ["enforced", "tightening"];
+    const host = needsSystem ? "enforced" : pick(hosts);
     return { host, faults: [first, second], commits: !isOpening || random() < 0.5 };
   });
   return [...fixed, ...drawn];

@@ -2,7 +2,7 @@
 #   docker build -f deploy/Dockerfile -t ringwall .
 # The first stage builds the bundles. It reuses the checkout's dependencies if they were installed for
 # Linux, and otherwise installs them from the lock file.
-FROM node:24-trixie-slim AS bundle
+FROM node:26-trixie-slim AS bundle
 WORKDIR /src
 COPY . .
 RUN { [ -d node_modules ] && node scripts/bundle.ts; } || { \
@@ -13,7 +13,7 @@ RUN { [ -d node_modules ] && node scripts/bundle.ts; } || { \
 RUN cp LICENSE deploy/entrypoint.mjs deploy/health.sh dist && chmod -R a+rX dist
 
 # Debian 13's nft can list tables that other nft versions on the host wrote. Older versions crash on them.
-FROM node:24-trixie-slim
+FROM node:26-trixie-slim
 LABEL org.opencontainers.image.title="Ringwall" \
       org.opencontainers.image.licenses="Apache-2.0"
 RUN { command -v nft && command -v ss; } >/dev/null \

@@ -1,14 +1,13 @@
 // First step of `npm start` and `npm test`: sets up a fresh checkout, then runs the command. Plain
-// JavaScript that runs on Node 20, because nothing is installed yet.
+// JavaScript, so that a Node that is too old can say so.
+import "./require-node.mjs";
 import { spawn } from "node:child_process";
-import { mkdirSync, renameSync, symlinkSync, writeFileSync } from "node:fs";
+import { mkdirSync, renameSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { provideNatsServerIn } from "../packages/base/installation/src/tools/nats-server.mjs";
 import { installDependencies } from "./dependencies.mjs";
-import { provideNode } from "./node.mjs";
 
-const OLDEST_NODE = 20;
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
 const bin = join(root, "node_modules", ".bin");
 const started = Date.now();
@@ -31,23 +30,18 @@ function install() {
 }
 
 /**
- * Puts `node` and `ringwall` into node_modules/.bin, for package.json scripts, tests and npx.
- * Making `ringwall` a root dependency would also work, but every change to the CLI would then
+ * Puts `ringwall` into node_modules/.bin, for tests and npx.
+ * Making it a root dependency would also work, but every change to the CLI would then
  * invalidate the whole task cache.
  */
-function linkPrograms(node) {
+function linkCommand() {
   const command =
-    '#!/bin/sh\nbin=$(dirname "$0")\nexec "$bin/node" "$bin/../../packages/operator/cli/src/main.ts" "$@"\n';
+    '#!/bin/sh\nexec node "$(dirname "$0")/../../packages/operator/cli/src/main.ts" "$@"\n';
   mkdirSync(bin, { recursive: true });
-  replace(join(bin, "node"), (file) => symlinkSync(node, file));
-  replace(join(bin, "ringwall"), (file) => writeFileSync(file, command, { mode: 0o755 }));
-}
-
-/** Replaces a file atomically, because another terminal may be starting the program. */
-function replace(file, write) {
-  const fresh = `${file}.${process.pid}`;
-  write(fresh);
-  renameSync(fresh, file);
+  // Replace the file atomically, because another terminal may be starting the program.
+  const fresh = join(bin, `ringwall.${process.pid}`);
+  writeFileSync(fresh, command, { mode: 0o755 });
+  renameSync(fresh, join(bin, "ringwall"));
 }
 
 const COMMANDS = {
@@ -64,18 +58,11 @@ const COMMANDS = {
 };
 
 async function main([command = "setup", ...rest]) {
-  const major = Number(process.versions.node.split(".")[0]);
-  if (major < OLDEST_NODE) {
-    fail(
-      `Node ${process.versions.node} is too old: install Node ${OLDEST_NODE} or newer, then start again.`,
-    );
-  }
   const arguments_ = COMMANDS[command];
   if (arguments_ === undefined)
     fail(`unknown command "${command}": one of ${Object.keys(COMMANDS).join(", ")}`);
-  const node = await provideNode(root, say).catch((error) => fail(error.message));
   if (command !== "link") install();
-  linkPrograms(node);
+  linkCommand();
   if (command === "link") return;
   // Of the CLI's commands, only `dev` and `server` need a server, and they fetch it themselves.
   const natsServer =
@@ -86,7 +73,7 @@ async function main([command = "setup", ...rest]) {
         );
   if (Date.now() - started > 3000) say("ready");
   if (command === "setup") return;
-  const child = spawn(node, arguments_(rest), {
+  const child = spawn(process.execPath, arguments_(rest), {
     cwd: command === "ringwall" ? process.cwd() : root,
     stdio: "inherit",
     env: {
@@ -99,7 +86,7 @@ async function main([command = "setup", ...rest]) {
   // exits.
   process.on("SIGINT", () => {});
   for (const signal of ["SIGTERM", "SIGHUP"]) process.on(signal, () => child.kill(signal));
-  child.once("error", (error) => fail(`${node} can't be run: ${error.message}`));
+  child.once("error", (error) => fail(`${process.execPath} can't be run: ${error.message}`));
   child.once("close", (code) => process.exit(code ?? 1));
 }
 

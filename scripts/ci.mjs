@@ -1,4 +1,5 @@
-// `.ci/run [NAME…]` runs the suites of ci/suites.mjs. Plain JavaScript that runs on Node 20.
+// `.ci/run [NAME…]` runs the suites of ci/suites.mjs.
+import "./require-node.mjs";
 import { spawnSync } from "node:child_process";
 import { randomInt } from "node:crypto";
 import { cpus } from "node:os";

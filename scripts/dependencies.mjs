@@ -1,4 +1,4 @@
-// Installs the workspace's dependencies. Plain JavaScript for Node 20: nothing is installed yet.
+// Installs the workspace's dependencies. Plain JavaScript, like bootstrap.mjs.
 import { spawnSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";

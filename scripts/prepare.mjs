@@ -1,12 +1,12 @@
-// The `prepare` script of the root package.json. Plain JavaScript: it runs on Node 20.
+// The `prepare` script of the root package.json.
 //
-// After an install in a checkout, it links `node` and `ringwall` into node_modules/.bin. When npm installs
+// After an install in a checkout, it links `ringwall` into node_modules/.bin. When npm installs
 // from a git URL, it runs twice in a temporary clone: after `npm install` there, and again when npm packs
 // the clone. The second run builds the npm package into dist/npm, which `files` in package.json lists.
 // https://docs.npmjs.com/cli/v11/using-npm/scripts#life-cycle-scripts
+import "./require-node.mjs";
 import { execFileSync } from "node:child_process";
 import { existsSync, lstatSync, mkdirSync, realpathSync, unlinkSync } from "node:fs";
-import { register } from "node:module";
 import { dirname, isAbsolute, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { installDependencies } from "./dependencies.mjs";
@@ -39,7 +39,6 @@ async function buildPackage() {
   delete process.env.npm_config_global;
   delete process.env.npm_config_location;
   installDependencies(root, (text) => process.stderr.write(`${text}\n`), ["--ignore-scripts"]);
-  register("./typescript-hooks.mjs", import.meta.url);
   const { buildUnpacked } = await import("./release/unpacked-package.ts");
   await buildUnpacked(root, join(root, "dist", "npm"));
 }
@@ -48,7 +47,7 @@ if (isBeingPacked()) {
   undoGlobalLink();
   await buildPackage();
 } else if (process.env._PACOTE_NO_PREPARE_ === undefined) {
-  // That variable marks the first run in a temporary clone, which needs no Node 24.
+  // That variable marks the first run in a temporary clone.
   execFileSync(process.execPath, [join(root, "scripts/bootstrap.mjs"), "link"], {
     stdio: "inherit",
   });

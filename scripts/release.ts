@@ -15,13 +15,15 @@ import { packLibraries } from "./release/libraries.ts";
 import { packCommand } from "./release/npm-package.ts";
 import { describeRuntimes, unpinnedWarnings } from "./release/runtimes.ts";
 import { billOfMaterials } from "./release/sbom.ts";
+import { provideShippedNode } from "./release/shipped-node.ts";
 import { VERSION as version } from "./versions.ts";
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
 const out = join(root, "dist", "release");
 const report = (text: string): void => void process.stderr.write(`${text}\n`);
 const nats = await providePinnedNatsServerIn(join(root, ".tools"), process.env, report);
-const runtimes = describeRuntimes(nats.version, process.versions.node);
+const node = await provideShippedNode(join(root, ".tools"), report);
+const runtimes = describeRuntimes(nats.version, node.version);
 const programs = mkdtempSync(join(tmpdir(), "ringwall-release-"));
 
 rmSync(out, { recursive: true, force: true });
@@ -36,6 +38,7 @@ try {
     version,
     npmPackage,
     natsServer: nats.path,
+    node: node.path,
     scratch,
     out,
   });

@@ -1,6 +1,5 @@
 // Finds the packages and services of a checkout.
-// An installation from a git URL runs this on Node 20, which has no `globSync`.
-import { existsSync, readdirSync } from "node:fs";
+import { globSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 
 /** A glob for the folders that can be a package or a service. */
@@ -8,13 +7,7 @@ export const PACKAGE_FOLDERS = "{packages/*,packages/*/*,services/*}";
 
 /** Returns the folder of each package and service, relative to `root`. */
 export function packageFolders(root: string): string[] {
-  const foldersIn = (folder: string) =>
-    readdirSync(join(root, folder), { withFileTypes: true })
-      .filter((entry) => entry.isDirectory())
-      .map(({ name }) => join(folder, name));
-  const top = foldersIn("packages");
-  const all = [...top, ...top.flatMap(foldersIn), ...foldersIn("services")];
-  return all.filter((folder) => existsSync(join(root, folder, "package.json"))).sort();
+  return globSync(`${PACKAGE_FOLDERS}/package.json`, { cwd: root }).map(dirname).sort();
 }
 
 /**

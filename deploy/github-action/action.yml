@@ -25,6 +25,10 @@ runs:
         OVERRIDE: ${{ inputs.override }}
         PUBLIC_SNAPSHOT: ${{ inputs['public-snapshot'] }}
         DEFAULT_BRANCH: ${{ github.event.repository.default_branch }}
+    - uses: actions/setup-node@v6
+      with:
+        node-version: 26
+        package-manager-cache: false
     # This comes before the checkout, which stores the job's token, and before the keys.
     - name: Install the CLI
       shell: bash

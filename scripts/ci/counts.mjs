@@ -1,4 +1,4 @@
-// Turns the output and exit code of a step into counts. Plain JavaScript that runs on Node 20.
+// Turns the output and exit code of a step into counts.
 
 /**
  * @typedef {{ passed: number, failed: number, skipped: number }} Counts

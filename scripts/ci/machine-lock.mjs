@@ -1,4 +1,4 @@
-// Keeps two runs from overloading one machine. Plain JavaScript that runs on Node 20.
+// Keeps two runs from overloading one machine.
 import { once } from "node:events";
 import { createServer } from "node:net";
 import { setTimeout } from "node:timers/promises";

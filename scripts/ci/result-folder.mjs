@@ -1,4 +1,4 @@
-// Keeps the logs and results of one tier on one commit. Plain JavaScript that runs on Node 20.
+// Keeps the logs and results of one tier on one commit.
 //
 // Each step has a log, NAME.log, and a record, NAME.jsonl, and each run appends to both. The record has
 // a line for the start and the end of a run. Between them, test/support/vitest/result-reporter.ts adds

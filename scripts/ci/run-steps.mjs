@@ -1,4 +1,4 @@
-// Schedules steps and records their results. Plain JavaScript that runs on Node 20.
+// Schedules steps and records their results.
 import { appendFileSync } from "node:fs";
 import { evaluate } from "./counts.mjs";
 import { runStepProcess } from "./step-process.mjs";

@@ -1,4 +1,4 @@
-// Reads the command line of `.ci/run`. Plain JavaScript that runs on Node 20.
+// Reads the command line of `.ci/run`.
 
 /**
  * @typedef {import("./suites.mjs").Suite} Suite

@@ -1,4 +1,4 @@
-// Runs the command of one step. Plain JavaScript that runs on Node 20.
+// Runs the command of one step.
 import { spawn, spawnSync } from "node:child_process";
 import { existsSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";

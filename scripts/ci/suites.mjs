@@ -1,4 +1,4 @@
-// The suites that `.ci/run` runs, in order. Plain JavaScript that runs on Node 20.
+// The suites that `.ci/run` runs, in order.
 import { existsSync } from "node:fs";
 
 /**

@@ -1,4 +1,4 @@
-// Formats the end of a run's output. Plain JavaScript that runs on Node 20.
+// Formats the end of a run's output.
 import { formatCounts } from "./counts.mjs";
 
 const SLOWEST_FILES = 10;

@@ -1,4 +1,4 @@
-// Installs the Debian packages that steps need. Plain JavaScript that runs on Node 20.
+// Installs the Debian packages that steps need.
 import { spawnSync } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

@@ -24,7 +24,16 @@ if ! docker info >/dev/null 2>&1 && [ -f "$engine" ]; then
   dockerd_runs || rm -f "$pid_file" || true
   # `down` only sends a signal, and the CI runner kills whatever outlives this script.
   trap 'bash "$engine" down; await_dockerd_exit' EXIT
-  bash "$engine" up
+  node=$(node -p process.execPath)
+  NODE_BIN=$node bash "$engine" up
+  # The script's image with this machine's Node has another tag, and lacks libatomic.
+  wanted=$(grep -m1 -o 'node:[0-9][^ ]*' deploy/Dockerfile)
+  if ! docker image inspect "$wanted" >/dev/null 2>&1; then
+    container=$(docker create node:24-trixie-slim)
+    for library in $(ldd "$node" | awk '/libatomic/ { print $3 }'); do docker cp -L "$library" "$container:/usr/lib/"; done
+    docker commit "$container" "$wanted" >/dev/null
+    docker rm "$container" >/dev/null
+  fi
   # The script is for machines that cannot pull images. It builds nats:2 from the local nats-server.
   pinned=$(grep -m1 -o 'nats:2[.0-9]*' deploy/docker-compose.yml)
   docker tag nats:2 "$pinned"

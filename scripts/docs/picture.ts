@@ -84,7 +84,7 @@ function draw(lines: readonly (readonly Cell[])[]): string {
 /** Renders a line as SVG, merging adjacent cells of the same style into one span. */
 function spans(line: readonly Cell[]): string {
   let drawn = "";
-  for (let at = 0; at < line.length; ) {
+  for (let at = 0; at < line.length;) {
     const style = styleOf(line[at]);
     let text = "";
     for (; at < line.length && styleOf(line[at]) === style; at += 1) text += line[at]?.text ?? "";

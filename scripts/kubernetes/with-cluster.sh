@@ -23,7 +23,7 @@ nodes=2
 cluster up "$nodes" &
 starting=$!
 # The command runs in the cluster's network, where it cannot download Helm.
-node_modules/.bin/node --eval 'import("./scripts/kubernetes/helm.ts").then((helm) => helm.provideHelm())'
+node --eval 'import("./scripts/kubernetes/helm.ts").then((helm) => helm.provideHelm())'
 docker build --quiet --file deploy/Dockerfile --tag "$RINGWALL_TEST_IMAGE" . >/dev/null
 docker image inspect "$nats_image" >/dev/null 2>&1 || docker pull --quiet "$nats_image"
 docker save "$RINGWALL_TEST_IMAGE" "$nats_image" >"$images"

@@ -6,9 +6,6 @@ import { bundleConsole } from "../bundle-console.ts";
 import { packagePath } from "../workspace.ts";
 import { shipKoffi } from "./koffi.ts";
 
-/** Oldest Node release line that the bundled programs run on. */
-export const OLDEST_NODE = 20;
-
 /** Names of all programs. */
 export const PROGRAMS: readonly string[] = Object.keys(ENTRY_POINTS);
 
@@ -21,7 +18,7 @@ const CLI = "ringwall";
 const COMMON_OPTIONS = {
   bundle: true,
   platform: "node",
-  target: `node${OLDEST_NODE}`,
+  target: "node26",
   minifySyntax: true,
   minifyWhitespace: true,
   metafile: true,

@@ -42,7 +42,7 @@ function control({ folder, version, glibc }: HostTree): string {
     "Section: net",
     "Priority: optional",
     // The agent and `ringwall doctor` list listening sockets with `ss`, from iproute2.
-    `Depends: libc6 (>= ${glibc}), libstdc++6, iproute2, nftables (>= ${OLDEST_SUPPORTED.nft})`,
+    `Depends: libc6 (>= ${glibc}), libstdc++6, libatomic1, iproute2, nftables (>= ${OLDEST_SUPPORTED.nft})`,
     `Description: ${SUMMARY}`,
     ...DESCRIPTION.map((line) => ` ${line}`),
     "",

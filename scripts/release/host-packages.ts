@@ -43,14 +43,16 @@ export interface HostPackageOptions {
   readonly npmPackage: string;
   /** Path of the nats-server to include. */
   readonly natsServer: string;
+  /** Path of the Node to include. */
+  readonly node: string;
   /** A folder that does not exist yet, for intermediate files. */
   readonly scratch: string;
   readonly out: string;
 }
 
 /**
- * Packs the .deb, the .rpm and the tarball for this machine's architecture, each with the Node that runs
- * this script and with nats-server. Returns a note for each format whose packing tool is not installed.
+ * Packs the .deb, the .rpm and the tarball for this machine's architecture, each with Node and
+ * nats-server. Returns a note for each format whose packing tool is not installed.
  */
 export async function packForHosts(options: HostPackageOptions): Promise<string[]> {
   const { root, version, scratch, out } = options;
@@ -66,13 +68,13 @@ export async function packForHosts(options: HostPackageOptions): Promise<string[
 }
 
 function buildTree(options: HostPackageOptions): HostTree {
-  const { root, version, npmPackage, natsServer, scratch } = options;
+  const { root, version, npmPackage, natsServer, node, scratch } = options;
   const folder = join(scratch, "tree");
   const home = join(folder, HOME);
   mkdirSync(home, { recursive: true });
   execFileSync("tar", ["-xzf", npmPackage, "-C", home, "--strip-components=1"]);
   keepOnlyKoffiFor(process.arch, home);
-  copyNodeRuntime(process.execPath, join(home, "node"), `${HOME}/node`);
+  copyNodeRuntime(node, join(home, "node"), `${HOME}/node`);
   cpSync(join(root, "scripts/release/ringwall.sh"), join(home, "bin/ringwall"));
   cpSync(natsServer, join(home, "bin/nats-server"), { dereference: true });
   writeFileSync(

@@ -6,15 +6,7 @@ import { promisify } from "node:util";
 
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 /** The parts of the checkout that a library's `prepack` script reads. */
-const SOURCES = [
-  "packages",
-  "proto",
-  "scripts",
-  "LICENSE",
-  "package.json",
-  "tsconfig*.json",
-  "*.d.ts",
-];
+const SOURCES = ["packages", "proto", "scripts", "LICENSE", "package.json", "tsconfig*.json"];
 
 /** `npm run build` may be replacing these folders. */
 const BUILD_OUTPUT = /^packages(\/[^/]+){1,2}\/(dist|\.turbo)$/;

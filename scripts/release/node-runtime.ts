@@ -11,8 +11,8 @@ import {
 } from "node:fs";
 import { basename, dirname, join, relative } from "node:path";
 
-/** Libraries of glibc and GCC, which every supported distribution has. */
-const SYSTEM_LIBRARY = /^(?:ld-linux.*|lib(?:c|m|dl|rt|pthread|gcc_s|stdc\+\+))\.so/;
+/** Libraries of glibc and GCC, on which the packages depend. */
+const SYSTEM_LIBRARY = /^(?:ld-linux.*|lib(?:c|m|dl|rt|pthread|atomic|gcc_s|stdc\+\+))\.so/;
 
 /** The fields that are used from a package's record in `conda-meta`. */
 interface CondaRecord {
@@ -30,7 +30,7 @@ interface CondaRecord {
 export function copyNodeRuntime(node: string, folder: string, installedAt: string): void {
   const binary = realpathSync(node);
   const prefix = dirname(dirname(binary));
-  const isConda = existsSync(join(prefix, "conda-meta"));
+  const isConda = isCondaBuild(binary);
   for (const name of ["bin", "lib", "licenses"]) mkdirSync(join(folder, name), { recursive: true });
   copyFileSync(binary, join(folder, "bin/node"));
   const copied = new Set([relative(prefix, binary)]);
@@ -44,8 +44,20 @@ export function copyNodeRuntime(node: string, folder: string, installedAt: strin
       );
     }
   }
+  const license = findLicense(binary);
   if (isConda) copyCondaLicenses(prefix, copied, join(folder, "licenses"));
-  else copyFileSync(findLicense(binary), join(folder, "licenses/LICENSE"));
+  else if (license !== undefined) copyFileSync(license, join(folder, "licenses/LICENSE"));
+  else throw new Error(`found no LICENSE for ${binary}; copy the one of its release beside it`);
+}
+
+/** True if `copyNodeRuntime` finds this Node's licence. */
+export function hasLicense(node: string): boolean {
+  const binary = realpathSync(node);
+  return isCondaBuild(binary) || findLicense(binary) !== undefined;
+}
+
+function isCondaBuild(binary: string): boolean {
+  return existsSync(join(dirname(binary), "../conda-meta"));
 }
 
 /** Returns the name and the real path of each shared library that a program loads. */
@@ -71,16 +83,14 @@ function relocate(bytes: Buffer, from: string, to: string): Buffer {
   return bytes;
 }
 
-function findLicense(binary: string): string {
+function findLicense(binary: string): string | undefined {
   const places = [
     "LICENSE",
     "../LICENSE",
     "../share/doc/node/LICENSE",
     "../share/doc/nodejs/LICENSE",
   ];
-  const found = places.map((place) => join(dirname(binary), place)).find(existsSync);
-  if (found !== undefined) return found;
-  throw new Error(`found no LICENSE for ${binary}; copy the one of its release beside it`);
+  return places.map((place) => join(dirname(binary), place)).find(existsSync);
 }
 
 /** Copies the licences of the conda packages that own the copied files, and lists those packages. */

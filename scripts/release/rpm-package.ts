@@ -57,7 +57,7 @@ Release: ${REVISION}
 Summary: ${SUMMARY}
 License: Apache-2.0
 AutoReqProv: no
-Requires: glibc >= ${glibc}, libstdc++.so.6()(64bit)
+Requires: glibc >= ${glibc}, libstdc++.so.6()(64bit), libatomic.so.1()(64bit)
 Requires: nftables
 Requires: iproute
 

@@ -1,5 +1,5 @@
 import { NATS_SERVER_VERSION } from "../../packages/base/installation/src/tools/nats-server.mjs";
-import { NODE_VERSION } from "../node.mjs";
+import { NODE_VERSION } from "./shipped-node.ts";
 
 /** A third-party program that the host packages contain. */
 export interface Runtime {

@@ -70,7 +70,7 @@ async function measureChurn(): Promise<void> {
   await plane.operator.report({ id: "db", labels: { role: "db" }, addresses: ["10.0.0.1"] });
   const terms = "--ids web-* --uses 10000 --disposable --labels role=web";
   const token = parseJoinToken(await plane.must(`token create ${terms}`.split(" "))).login.key;
-  for (let gone = 0; gone < 10_000; ) {
+  for (let gone = 0; gone < 10_000;) {
     const ids: string[] = [];
     for (; ids.length < WAVE; gone += 1) ids.push(await join(plane, token, gone));
     const batch = create(LeaseBatchSchema, { workloads: ids, shuttingDown: ids });

@@ -59,7 +59,7 @@ export async function bench(): Promise<void> {
       bundle: true,
       logLevel: "warning",
       platform: "node",
-      target: "node24",
+      target: "node26",
       format: "esm",
       banner: { js: REQUIRE },
     });

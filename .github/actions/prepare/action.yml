@@ -4,9 +4,10 @@ description: Installs and allows what the suites need on Ubuntu.
 runs:
   using: composite
   steps:
-    - uses: actions/setup-node@v4
+    - uses: actions/setup-node@v6
       with:
-        node-version: 20
+        node-version: 26
+        package-manager-cache: false
     - name: Install micromamba and Debian's archive keys
       shell: bash
       run: |

@@ -41,7 +41,7 @@ function expandRange(first: IpNumber, last: IpNumber): string[] | string {
   if (bits !== last.bits) return "mixes IPv4 and IPv6";
   if (first.value > last.value) return "is reversed; write the lower address first";
   const prefixes: string[] = [];
-  for (let value = first.value; value <= last.value; ) {
+  for (let value = first.value; value <= last.value;) {
     let length = bits;
     for (; length > 0; length -= 1) {
       const wider = rangeOf(value, length - 1, bits);

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { compareBytes, sortBytes } from "./index.ts";
 
@@ -10,8 +10,8 @@ const text = fc.oneof(
 );
 
 describe("compareBytes", () => {
-  it("orders strings by their UTF-8 bytes", () => {
-    fc.assert(
+  it("orders strings by their UTF-8 bytes", async () => {
+    await fc.assert(
       fc.property(text, text, (a, b) => {
         expect(Math.sign(compareBytes(a, b))).toBe(Buffer.compare(Buffer.from(a), Buffer.from(b)));
       }),
@@ -21,8 +21,8 @@ describe("compareBytes", () => {
 });
 
 describe("sortBytes", () => {
-  it("sorts ASCII and non-ASCII strings by their UTF-8 bytes", () => {
-    fc.assert(
+  it("sorts ASCII and non-ASCII strings by their UTF-8 bytes", async () => {
+    await fc.assert(
       fc.property(fc.array(fc.oneof(text, fc.string())), (texts) => {
         const bytes = texts.map((item) => Buffer.from(item)).sort(Buffer.compare);
         expect(sortBytes([...texts])).toEqual(bytes.map((item) => item.toString()));

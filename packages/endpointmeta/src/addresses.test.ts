@@ -1,5 +1,5 @@
 import { isIPv4, isIPv6 } from "node:net";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { canonicalAddress, usableAddresses, workloadAddresses } from "./index.ts";
 
@@ -52,15 +52,15 @@ describe("usableAddresses", () => {
     ]);
   });
 
-  it("accepts exactly the addresses that node:net accepts", () => {
-    fc.assert(
+  it("accepts exactly the addresses that node:net accepts", async () => {
+    await fc.assert(
       fc.property(v6ish, (text) => {
         if (!isIPv6(text)) expect(canonicalAddress(text)).toBeUndefined();
         const usable = usableAddresses([text]);
         for (const each of usable) expect(isIPv4(each) || isIPv6(each)).toBe(true);
       }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.ipV6(), (text) => {
         // Use a global prefix, so that every address is usable.
         const global = text.replace(/^[^:]*/, "2001");
@@ -69,9 +69,9 @@ describe("usableAddresses", () => {
     );
   });
 
-  it("does not depend on order, repetition or spelling, and is stable", () => {
+  it("does not depend on order, repetition or spelling, and is stable", async () => {
     const addresses = fc.array(fc.oneof(fc.ipV4(), fc.ipV6(), v6ish));
-    fc.assert(
+    await fc.assert(
       fc.property(addresses, (given) => {
         const once = usableAddresses(given);
         expect(usableAddresses([...given, ...given].reverse())).toEqual(once);

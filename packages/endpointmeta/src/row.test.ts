@@ -1,5 +1,5 @@
 import { PortClass } from "@ringwall/wire";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import {
   checkRow,
@@ -75,8 +75,8 @@ describe("readRow", () => {
     );
   });
 
-  it("never returns an invalid row, and lists exactly the typed ports", () => {
-    fc.assert(
+  it("never returns an invalid row, and lists exactly the typed ports", async () => {
+    await fc.assert(
       fc.property(annotations, (given) => {
         const row = readRow("team-a/echo", given);
         expect(rowProblem(row)).toBe("");
@@ -95,7 +95,7 @@ describe("checkRow", () => {
     );
   });
 
-  it("refuses exactly the rows that have a problem", () => {
+  it("refuses exactly the rows that have a problem", async () => {
     const rows = fc.record(
       {
         port: fc.constantFrom(0, 80, 81),
@@ -107,7 +107,7 @@ describe("checkRow", () => {
       },
       { requiredKeys: [] },
     );
-    fc.assert(
+    await fc.assert(
       fc.property(rows, (row) => {
         const problem = rowProblem(row);
         let code = "";
@@ -123,12 +123,12 @@ describe("checkRow", () => {
 });
 
 describe("electPortClass", () => {
-  it("elects the class with the most votes, and never one without a vote", () => {
+  it("elects the class with the most votes, and never one without a vote", async () => {
     const votes = fc.dictionary(
       fc.constantFrom("0", "1", "2", "3", "99"),
       fc.integer({ min: -2, max: 5 }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(votes, (given) => {
         const elected = electPortClass(given);
         const standing = [1, 2, 3].filter((each) => (given[each] ?? 0) > 0);

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { EndpointError, type Problem, readRow, strictCheck } from "./index.ts";
 
@@ -179,7 +179,7 @@ describe("strictCheck", () => {
     );
   });
 
-  it("reports every error code that readRow throws", () => {
+  it("reports every error code that readRow throws", async () => {
     const text = fc.oneof(
       fc.constantFrom("", "0", "80", "8080", "18001", "70000", "tcp", "http", "x", " 80"),
       fc.array(fc.constantFrom("80", "80=tcp", "81=udp", "82=grpc", "x=tcp", "", "0")).map(String),
@@ -188,7 +188,7 @@ describe("strictCheck", () => {
       { port: text, ports: text, protocol: text, weight: text },
       { requiredKeys: [] },
     );
-    fc.assert(
+    await fc.assert(
       fc.property(parts, (given) => {
         const annotations = annotate(given);
         const codes: readonly string[] = strictCheck(annotations).map(({ code }) => code);

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { implies } from "./implies.ts";
 import { matches } from "./selector.ts";
@@ -21,7 +21,7 @@ it.each([
   expect(implies(parseWildcardSelector(narrow), parseWildcardSelector(wide))).toBe(expected);
 });
 
-it("never holds if some labels match only the narrow selector", () => {
+it("never holds if some labels match only the narrow selector", async () => {
   const selector = fc.dictionary(
     fc.constantFrom("a", "a!", "a?", "b", "b!", "b?", "*"),
     fc.subarray(["1", "2", "*"]),
@@ -29,7 +29,7 @@ it("never holds if some labels match only the narrow selector", () => {
   );
   const options = (key: string) => [{}, ...["1", "2", "3"].map((value) => ({ [key]: value }))];
   const all = options("a").flatMap((a) => options("b").map((b) => ({ ...a, ...b })));
-  fc.assert(
+  await fc.assert(
     fc.property(selector, selector, (narrow, wide) => {
       const escapes = all.some((labels) => matches(narrow, labels) && !matches(wide, labels));
       return !(escapes && implies(narrow, wide));

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import {
   formatSelector,
@@ -85,17 +85,17 @@ describe("selector text", () => {
     expect(parseSelector(`${" ".repeat(1_000_000)}app=web`)).toEqual({ app: ["web"] });
   });
 
-  it("round-trips through formatSelector and parseSelector", () => {
-    fc.assert(
+  it("round-trips through formatSelector and parseSelector", async () => {
+    await fc.assert(
       fc.property(selector, (wanted) => {
         expect(parseSelector(formatSelector(wanted))).toEqual(wanted);
       }),
     );
   });
 
-  it("returns a selector or the stable error for any text", () => {
+  it("returns a selector or the stable error for any text", async () => {
     const piece = fc.oneof(fc.constantFrom("=", "|", ",", " ", "app", "x/y", "-"), fc.string());
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(piece), (pieces) => {
         try {
           const read = parseSelector(pieces.join(""));
@@ -109,8 +109,8 @@ describe("selector text", () => {
 });
 
 describe("matches", () => {
-  it("agrees with the definition", () => {
-    fc.assert(
+  it("agrees with the definition", async () => {
+    await fc.assert(
       fc.property(selector, labels, (wanted, own) => {
         const keys = Object.keys(wanted);
         const all = keys.every((each) => (wanted[each] ?? []).includes(own[each] ?? ""));
@@ -124,8 +124,8 @@ describe("matches", () => {
     expect(matches({ constructor: ["x"] }, { constructor: "x" })).toBe(true);
   });
 
-  it("keeps matching when labels are added", () => {
-    fc.assert(
+  it("keeps matching when labels are added", async () => {
+    await fc.assert(
       fc.property(labels, labels, (own, more) => {
         const wanted = Object.fromEntries(Object.entries(own).map(([k, v]) => [k, [v]]));
         expect(matches(wanted, { ...more, ...own })).toBe(Object.keys(own).length > 0);
@@ -135,8 +135,8 @@ describe("matches", () => {
 });
 
 describe("labelsVersion", () => {
-  it("does not depend on the order of the keys", () => {
-    fc.assert(
+  it("does not depend on the order of the keys", async () => {
+    await fc.assert(
       fc.property(labels, (own) => {
         const reversed = Object.fromEntries(Object.entries(own).reverse());
         expect(labelsVersion(reversed)).toBe(labelsVersion(own));

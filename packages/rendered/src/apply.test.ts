@@ -6,7 +6,7 @@ import {
   PolicyDeltaSchema,
   WorkloadPolicySchema,
 } from "@ringwall/wire";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { apply, canonical, RenderedError } from "./index.ts";
 import { policy } from "./policies.arbitrary.ts";
@@ -87,9 +87,9 @@ describe("apply", () => {
     expect(result.outboundRoutes[0]?.splits[0]?.endpoints).toEqual([]);
   });
 
-  it("leaves a frozen base untouched, whether it succeeds or fails", () => {
+  it("leaves a frozen base untouched, whether it succeeds or fails", async () => {
     const endings: Change[] = [UNSET, GHOST, { case: "setMode", value: 3 }];
-    fc.assert(
+    await fc.assert(
       fc.property(policy, fc.constantFrom(...endings), (message, ending) => {
         const frozen = deepFreeze(structuredClone(message));
         const changes: Change[] = [

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { ChangingSet } from "./changing-set.ts";
 import { WireWriter } from "./wire-writer.ts";
@@ -10,8 +10,8 @@ const text = fc.oneof(
 );
 
 describe("ChangingSet", () => {
-  it("encodes each list of a sequence to the same bytes as a fresh writer", () => {
-    fc.assert(
+  it("encodes each list of a sequence to the same bytes as a fresh writer", async () => {
+    await fc.assert(
       fc.property(fc.array(fc.array(text, { maxLength: 8 }), { maxLength: 8 }), (lists) => {
         const set = new ChangingSet(TAG);
         for (const [index, texts] of lists.entries()) {

@@ -8,7 +8,7 @@ import {
   type WorkloadPolicy,
   WorkloadPolicySchema,
 } from "@ringwall/wire";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import {
   assemble,
@@ -33,8 +33,8 @@ const sample = () =>
   });
 
 describe("bodyDigest", () => {
-  it("is SHA-256 over the type byte and the library's encoding of the manifest", () => {
-    fc.assert(
+  it("is SHA-256 over the type byte and the library's encoding of the manifest", async () => {
+    await fc.assert(
       fc.property(policy, (message) => {
         expect(bodyDigest(message)).toBe(digestOf(3, plainManifest(canonical(message))));
       }),
@@ -50,8 +50,8 @@ describe("bodyDigest", () => {
 });
 
 describe("content", () => {
-  it("holds the manifest and exactly the sets that it names, each under its digest", () => {
-    fc.assert(
+  it("holds the manifest and exactly the sets that it names, each under its digest", async () => {
+    await fc.assert(
       fc.property(policy, (message) => {
         const { digest, objects } = content(message);
         const manifest = objects.get(digest) ?? new Uint8Array();
@@ -79,8 +79,8 @@ describe("content", () => {
 });
 
 describe("assemble", () => {
-  it("is the inverse of content", () => {
-    fc.assert(
+  it("is the inverse of content", async () => {
+    await fc.assert(
       fc.property(policy, (message) => {
         const { digest, objects } = content(message);
         const body = assemble(

@@ -1,6 +1,6 @@
 import { fromBinary, toBinary } from "@bufbuild/protobuf";
 import { PolicyDeltaSchema, type WorkloadPolicy } from "@ringwall/wire";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { apply, bodyDigest, canonical, delta, diff, equal, marshal } from "./index.ts";
 import { policy, policyPair } from "./policies.arbitrary.ts";
@@ -21,9 +21,9 @@ const VARIANTS = [
 ];
 
 describe("the algebra of rendered policies", () => {
-  it("turns any policy into any other by their delta, byte for byte, with every variant", () => {
+  it("turns any policy into any other by their delta, byte for byte, with every variant", async () => {
     const seen = new Set<string>();
-    fc.assert(
+    await fc.assert(
       fc.property(policyPair, ([from, to]) => {
         const change = delta(from, to);
         for (const item of change.changes) seen.add(item.change.case ?? "unset");
@@ -34,8 +34,8 @@ describe("the algebra of rendered policies", () => {
     expect([...seen].sort()).toEqual(VARIANTS);
   });
 
-  it("holds for a delta that went over the wire", () => {
-    fc.assert(
+  it("holds for a delta that went over the wire", async () => {
+    await fc.assert(
       fc.property(policyPair, ([from, to]) => {
         const bytes = toBinary(PolicyDeltaSchema, delta(from, to));
         const result = apply(from, fromBinary(PolicyDeltaSchema, bytes));
@@ -46,9 +46,9 @@ describe("the algebra of rendered policies", () => {
     );
   });
 
-  it("finds an empty diff and equal digests exactly for equal bodies", () => {
+  it("finds an empty diff and equal digests exactly for equal bodies", async () => {
     let equals = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(policyPair, ([from, to]) => {
         const same = equal(from, to);
         if (same) equals++;
@@ -61,8 +61,8 @@ describe("the algebra of rendered policies", () => {
     expect(equals).toBeGreaterThan(RUNS.numRuns / 10);
   });
 
-  it("reaches the last policy through a chain of deltas", () => {
-    fc.assert(
+  it("reaches the last policy through a chain of deltas", async () => {
+    await fc.assert(
       fc.property(fc.array(policy, { minLength: 2, maxLength: 6 }), (chain) => {
         let current: WorkloadPolicy | undefined = chain[0];
         for (const next of chain.slice(1)) current = apply(current, delta(current, next));
@@ -74,8 +74,8 @@ describe("the algebra of rendered policies", () => {
 });
 
 describe("canonical", () => {
-  it("is idempotent, also on a copy", () => {
-    fc.assert(
+  it("is idempotent, also on a copy", async () => {
+    await fc.assert(
       fc.property(policy, (message) => {
         const once = canonical(message);
         expect(canonical(once)).toBe(once);
@@ -85,8 +85,8 @@ describe("canonical", () => {
     );
   });
 
-  it("does not depend on the order of rules, peers, ports, routes, splits and endpoints", () => {
-    fc.assert(
+  it("does not depend on the order of rules, peers, ports, routes, splits and endpoints", async () => {
+    await fc.assert(
       fc.property(policy, (message) => {
         const ordered = canonical(message);
         expect(canonical(reversed(ordered))).toEqual(ordered);
@@ -95,8 +95,8 @@ describe("canonical", () => {
     );
   });
 
-  it("neither changes its input nor shares lists with it", () => {
-    fc.assert(
+  it("neither changes its input nor shares lists with it", async () => {
+    await fc.assert(
       fc.property(policy, (message) => {
         const before = structuredClone(message);
         const result = canonical(message);

@@ -1,6 +1,6 @@
 import { fromBinary } from "@bufbuild/protobuf";
 import { BodyManifestSchema } from "@ringwall/wire";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import {
   assembleManifest,
@@ -15,17 +15,17 @@ import {
 } from "./index.ts";
 import { policy } from "./policies.arbitrary.ts";
 
-it("describes and hashes a policy as the generated codec does", () => {
+it("describes and hashes a policy as the generated codec does", async () => {
   const property = fc.property(policy, (input) => {
     const { digest, objects } = content(input);
     const decoded = fromBinary(BodyManifestSchema, objects.get(digest) ?? new Uint8Array());
     expect(manifestOf(canonical(input))).toEqual(decoded);
     expect(digestOfManifest(decoded)).toBe(digest);
   });
-  fc.assert(property, { numRuns: 300 });
+  await fc.assert(property, { numRuns: 300 });
 });
 
-it("assembles equal policies with a pool of rules, and shares the rules and routes", () => {
+it("assembles equal policies with a pool of rules, and shares the rules and routes", async () => {
   const pool = new RulePool();
   const sets = new Map<string, Canonical<string[]>>();
   const getSet = (digest: string) => sets.get(digest) ?? peerSet([]);
@@ -41,5 +41,5 @@ it("assembles equal policies with a pool of rules, and shares the rules and rout
       for (const [at, rule] of one[list].entries()) expect(other[list][at]).toBe(rule);
     }
   });
-  fc.assert(property, { numRuns: 300 });
+  await fc.assert(property, { numRuns: 300 });
 });

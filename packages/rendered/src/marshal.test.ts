@@ -1,13 +1,13 @@
 import { create, toBinary } from "@bufbuild/protobuf";
 import { WorkloadPolicySchema } from "@ringwall/wire";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { canonical, marshal, RenderedError, unmarshal } from "./index.ts";
 import { policy } from "./policies.arbitrary.ts";
 
 describe("marshal", () => {
-  it("writes what the protobuf library writes for the canonical form", () => {
-    fc.assert(
+  it("writes what the protobuf library writes for the canonical form", async () => {
+    await fc.assert(
       fc.property(policy, (message) => {
         expect(marshal(message)).toEqual(toBinary(WorkloadPolicySchema, canonical(message)));
       }),
@@ -49,8 +49,8 @@ describe("marshal", () => {
 });
 
 describe("unmarshal", () => {
-  it("returns the canonical form of the marshalled policy", () => {
-    fc.assert(
+  it("returns the canonical form of the marshalled policy", async () => {
+    await fc.assert(
       fc.property(policy, (message) => {
         const read = unmarshal(marshal(message));
         expect(canonical(read)).toBe(read);

@@ -1,5 +1,5 @@
 import { isIP } from "node:net";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { normalizeCidr } from "./index.ts";
 
@@ -84,8 +84,8 @@ describe("normalizeCidr", () => {
     expect(normalizeCidr(" nope ")).toBe("nope");
   });
 
-  it("is idempotent for any text", () => {
-    fc.assert(
+  it("is idempotent for any text", async () => {
+    await fc.assert(
       fc.property(fc.oneof(fc.string({ unit: "binary" }), nearAddress, fullIpv6), (text) => {
         const once = normalizeCidr(text);
         expect(normalizeCidr(once)).toBe(once);
@@ -94,8 +94,8 @@ describe("normalizeCidr", () => {
     );
   });
 
-  it("recognizes exactly the addresses that node:net recognizes", () => {
-    fc.assert(
+  it("recognizes exactly the addresses that node:net recognizes", async () => {
+    await fc.assert(
       fc.property(fc.oneof(nearAddress, fullIpv6, fc.ipV4(), fc.ipV6()), (text) => {
         expect(normalizeCidr(text) !== text).toBe(isIP(text) !== 0);
       }),
@@ -103,8 +103,8 @@ describe("normalizeCidr", () => {
     );
   });
 
-  it("writes IPv6 as a URL's host does", () => {
-    fc.assert(
+  it("writes IPv6 as a URL's host does", async () => {
+    await fc.assert(
       fc.property(fc.oneof(fullIpv6, fc.ipV6()), (text) => {
         const written = new URL(`http://[${text}]/`).hostname.slice(1, -1);
         fc.pre(!written.startsWith("::ffff:"));
@@ -114,8 +114,8 @@ describe("normalizeCidr", () => {
     );
   });
 
-  it("masks IPv4 prefixes of every length", () => {
-    fc.assert(
+  it("masks IPv4 prefixes of every length", async () => {
+    await fc.assert(
       fc.property(fc.nat(0xffffffff), fc.nat(32), (address, length) => {
         const masked = (BigInt(address) >> BigInt(32 - length)) << BigInt(32 - length);
         expect(normalizeCidr(`${dotted(BigInt(address))}/${length}`)).toBe(

@@ -19,7 +19,7 @@ import {
   type WorkloadPolicy,
   WorkloadPolicySchema,
 } from "@ringwall/wire";
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 /** Enum numbers that the schema does not define. The casts add protobuf-es's brand for them. */
 const LATER = 99 as UnknownEnum;

@@ -1,6 +1,6 @@
 import { create } from "@bufbuild/protobuf";
 import { PolicyDeltaSchema, WorkloadPolicySchema } from "@ringwall/wire";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { apply } from "./apply.ts";
 import { canonical } from "./canonical.ts";
@@ -39,17 +39,17 @@ function outcomes(...ruleIds: string[]) {
 }
 
 describe("the cached difference of a large set after a delta", () => {
-  it("equals the actual difference", () => {
+  it("equals the actual difference", async () => {
     const law = fc.property(outcomes("a"), ({ known, actual }) => {
       expect(known).toEqual(actual);
     });
-    fc.assert(law, { numRuns: 500 });
+    await fc.assert(law, { numRuns: 500 });
   });
 
-  it("is not confused with changes to another rule that shared the set", () => {
+  it("is not confused with changes to another rule that shared the set", async () => {
     const law = fc.property(outcomes("a", "b"), ({ known, actual }) => {
       expect([actual, undefined]).toContainEqual(known);
     });
-    fc.assert(law, { numRuns: 500 });
+    await fc.assert(law, { numRuns: 500 });
   });
 });

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { peerSet } from "./index.ts";
 import { setDifference } from "./set-difference.ts";
@@ -29,8 +29,8 @@ describe("peerSet", () => {
 });
 
 describe("union and without", () => {
-  it("agree with set union and difference for edits of any size", () => {
-    fc.assert(
+  it("agree with set union and difference for edits of any size", async () => {
+    await fc.assert(
       fc.property(peers, peers, (a, b) => {
         const left = peerSet(a);
         const right = peerSet(b);
@@ -49,8 +49,8 @@ describe("union and without", () => {
 });
 
 describe("setDifference", () => {
-  it("returns the additions and removals that turn one set into the other", () => {
-    fc.assert(
+  it("returns the additions and removals that turn one set into the other", async () => {
+    await fc.assert(
       fc.property(peers, peers, (a, b) => {
         const from = peerSet(a);
         const to = peerSet(b);

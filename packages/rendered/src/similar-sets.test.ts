@@ -1,6 +1,6 @@
 import { create } from "@bufbuild/protobuf";
 import { WorkloadPolicySchema } from "@ringwall/wire";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { assemble, content } from "./content.ts";
 import { bytesOfSet, CONTENT_TYPES, digestOfBytes } from "./digest.ts";
@@ -18,14 +18,14 @@ function derive(bytes: Uint8Array): readonly string[] | undefined {
   return sets.derive("peers", bytes, digestOfBytes(CONTENT_TYPES.peers, bytes));
 }
 
-it("derives any set with a few edits, and notes the exact difference", () => {
+it("derives any set with a few edits, and notes the exact difference", async () => {
   const ends = fc.constantFrom("1.0.0.0/8", "fd00::/64", ...BASE.slice(0, 1), ...BASE.slice(-1));
   const toggles = fc.uniqueArray(fc.oneof(fc.nat(3000).map(peer), ends), {
     minLength: 1,
     maxLength: 40,
     size: "max",
   });
-  fc.assert(
+  await fc.assert(
     fc.property(toggles, (toggled) => {
       const added = toggled.filter((each) => !BASE.includes(each)).sort();
       const removed = toggled.filter((each) => BASE.includes(each)).sort();

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import {
   type Dataplane,
@@ -22,13 +22,13 @@ const inbound = fc.record({
 });
 
 describe("endpoints", () => {
-  it("returns each usable inbound that matches its service's selectors exactly once", () => {
+  it("returns each usable inbound that matches its service's selectors exactly once", async () => {
     const selectors = fc.array(fc.constantFrom<Tags>({}, { version: "*" }, { version: "v1" }), {
       minLength: 1,
       maxLength: 3,
     });
     const dataplanes = fc.array(fc.record({ inbounds: fc.array(inbound) }));
-    fc.assert(
+    await fc.assert(
       fc.property(selectors, dataplanes, (chosen, all) => {
         const buckets = new Map([["redis", chosen.map((each) => ({ ...each, service: "redis" }))]]);
         const { byService, skipped } = endpoints(buckets, all);
@@ -115,9 +115,9 @@ describe("effectiveSplits", () => {
     expect(effectiveSplits(split).map(({ weight }) => weight)).toEqual([most, 2 ** 31, 1]);
   });
 
-  it("does not depend on the order of splits", () => {
+  it("does not depend on the order of splits", async () => {
     const splits = fc.array(fc.record({ weight: fc.nat({ max: 0xffff_ffff }), tags }));
-    fc.assert(
+    await fc.assert(
       fc.property(splits, (split) => {
         const found = effectiveSplits(split).map(({ key, weight }) => [key, weight]);
         const turned = effectiveSplits([...split].reverse());

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import {
   combineRank,
@@ -68,8 +68,8 @@ function selectPlainly(caller: Dataplane, routes: readonly Route[], service: str
 }
 
 describe("select", () => {
-  it("agrees with the reference implementation, with or without an index", () => {
-    fc.assert(
+  it("agrees with the reference implementation, with or without an index", async () => {
+    await fc.assert(
       fc.property(dataplane, fc.array(route, { maxLength: 12 }), (caller, routes) => {
         const selected = select(caller, new RouteIndex(routes));
         expect(select(caller, routes)).toEqual(selected);
@@ -84,11 +84,11 @@ describe("select", () => {
     );
   });
 
-  it("does not depend on the order of routes, sources, destinations or inbounds", () => {
+  it("does not depend on the order of routes, sources, destinations or inbounds", async () => {
     const shuffledRoutes = fc
       .array(route, { maxLength: 10 })
       .chain((routes) => fc.tuple(fc.constant(routes), shuffled(routes)));
-    fc.assert(
+    await fc.assert(
       fc.property(dataplane, shuffledRoutes, (caller, [routes, others]) => {
         const turned = others.map((each) => ({
           ...each,
@@ -107,8 +107,8 @@ describe("select", () => {
     );
   });
 
-  it("is not changed by routes that do not match", () => {
-    fc.assert(
+  it("is not changed by routes that do not match", async () => {
+    await fc.assert(
       fc.property(dataplane, fc.array(route), fc.array(route), (caller, routes, more) => {
         const deaf = more.map((each) => ({ ...each, sources: [{ nobody: "has this" }] }));
         expect(select(caller, [...deaf, ...routes])).toEqual(select(caller, routes));
@@ -127,8 +127,8 @@ describe("select", () => {
 });
 
 describe("explainRoute", () => {
-  it("agrees with select and lists every route once", () => {
-    fc.assert(
+  it("agrees with select and lists every route once", async () => {
+    await fc.assert(
       fc.property(dataplane, fc.array(route, { maxLength: 10 }), (caller, routes) => {
         for (const [service, { route: wanted }] of select(caller, routes)) {
           const explained = explainRoute(caller, service, routes);
@@ -193,8 +193,8 @@ describe("explainRoute", () => {
 describe("ranks", () => {
   const ranks = fc.record({ exact: fc.nat({ max: 4 }), wildcard: fc.nat({ max: 4 }) });
 
-  it("are totally ordered, and combining keeps the order", () => {
-    fc.assert(
+  it("are totally ordered, and combining keeps the order", async () => {
+    await fc.assert(
       fc.property(ranks, ranks, ranks, (a, b, c) => {
         expect(compareRank(a, b) + compareRank(b, a)).toBe(0);
         if (compareRank(a, b) > 0 && compareRank(b, c) > 0) expect(compareRank(a, c)).toBe(1);

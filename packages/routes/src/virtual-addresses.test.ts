@@ -1,5 +1,5 @@
 import { isIPv4, isIPv6 } from "node:net";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { assignVirtualAddresses } from "./virtual-addresses.ts";
 
@@ -14,9 +14,9 @@ describe("assignVirtualAddresses", () => {
     });
   });
 
-  it("is a function of the set of names", () => {
+  it("is a function of the set of names", async () => {
     const names = fc.array(fc.string(), { maxLength: 50 });
-    fc.assert(
+    await fc.assert(
       fc.property(names, (given) => {
         const once = assignVirtualAddresses(given);
         expect(assignVirtualAddresses([...given, ...given].reverse())).toEqual(once);

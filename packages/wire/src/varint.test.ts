@@ -1,5 +1,5 @@
 import { BinaryReader } from "@bufbuild/protobuf/wire";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { field, varint } from "./varint.ts";
 
@@ -11,8 +11,8 @@ const numbers = fc.oneof(
 );
 
 describe("varint", () => {
-  it("writes what the protobuf runtime reads as the same number", () => {
-    fc.assert(
+  it("writes what the protobuf runtime reads as the same number", async () => {
+    await fc.assert(
       fc.property(numbers, (value) => {
         const buffer = new Uint8Array(16);
         const end = varint(buffer, 1, value);
@@ -23,8 +23,8 @@ describe("varint", () => {
     );
   });
 
-  it("uses the minimum number of bytes", () => {
-    fc.assert(
+  it("uses the minimum number of bytes", async () => {
+    await fc.assert(
       fc.property(numbers, (value) => {
         const groups = Math.max(1, Math.ceil(value.toString(2).length / 7));
         expect(varint(new Uint8Array(16), 0, value)).toBe(groups);

@@ -5,7 +5,7 @@ import {
   type NamesView,
   serveNames,
 } from "@ringwall/agent";
-import { deferred, messageOf } from "@ringwall/basics";
+import { messageOf } from "@ringwall/basics";
 import {
   createNameLearner,
   MAX_RESOLVERS,
@@ -147,7 +147,7 @@ export class DomainNames {
 
   async #recordMetrics(): Promise<void> {
     const { metrics } = this.#telemetry;
-    const late = deferred<undefined>();
+    const late = Promise.withResolvers<undefined>();
     const timer = setTimeout(() => late.resolve(undefined), COUNTS_WAIT_MS);
     const counts = await Promise.race([this.learner.counts(), late.promise]);
     clearTimeout(timer);

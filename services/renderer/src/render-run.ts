@@ -11,7 +11,6 @@ import {
   waitForSignal,
   yieldToMailbox,
 } from "@ringwall/actor";
-import { groupBy } from "@ringwall/basics";
 import { Admission, HeadTree } from "@ringwall/config-tree";
 import { Engine } from "@ringwall/engine";
 import { type Configuration, hasClusterRoutes, POLICY_MODULE } from "@ringwall/policy";
@@ -375,7 +374,7 @@ export class RenderRun {
     const { wideSets } = this.#engine;
     if (wideSets !== undefined) inputs.wideSets = fromHex(wideSets);
     const renewed = isLaterCommit(inputs, this.#heads.inputs)
-      ? groupBy(this.#engine.usersOfChangedSets(), partitionOf)
+      ? Map.groupBy(this.#engine.usersOfChangedSets(), partitionOf)
       : new Map<number, string[]>();
     // Accepting a state starts a new generation, which every partition must confirm with a batch.
     const isAccepted = inputs.generation !== this.#heads.inputs?.generation;
@@ -411,7 +410,7 @@ export class RenderRun {
 
   /** Has the writers of these workloads check whether their logs are still up to date. */
   #revisit(workloads: readonly string[]): void {
-    for (const [partition, ids] of groupBy(workloads, partitionOf)) {
+    for (const [partition, ids] of Map.groupBy(workloads, partitionOf)) {
       this.#writers[partition]?.enqueueChanges(ids, false);
     }
   }

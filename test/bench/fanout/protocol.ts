@@ -23,8 +23,7 @@ export type Order =
 
 /** A message from the agents' process. Times are fractional Unix milliseconds. */
 export type Report =
-  | { readonly kind: "done" }
-  | { readonly kind: "times"; readonly times: readonly number[] };
+  { readonly kind: "done" } | { readonly kind: "times"; readonly times: readonly number[] };
 
 /** Id of an agent's workload by its number. */
 export function agentId(index: number): string {

@@ -37,7 +37,7 @@ export async function measureFailures(): Promise<void> {
   async function secondsOfFailures(): Promise<number> {
     const startMs = performance.now();
     let goodSinceMs = startMs;
-    for (let good = 0; good < 5; ) {
+    for (let good = 0; good < 5;) {
       const counts = await web.peer.spread(CALL, 40, 40, 200);
       good = Object.keys(counts).every((name) => NAMES.includes(name)) ? good + 1 : 0;
       await sleep(20);

@@ -20,7 +20,7 @@ import {
 } from "@ringwall/policy";
 import { type BlobReadResult, type FileEntry, keyOf, layerName } from "@ringwall/streams";
 import { ClusterPolicyIndexSchema, Layer } from "@ringwall/wire";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import {
   Admission,
@@ -168,7 +168,7 @@ function createRenderer(): (authored: Configuration) => object {
   };
 }
 
-it("gives the findings and policies of a full admission after any edits, kept or not", () => {
+it("gives the findings and policies of a full admission after any edits, kept or not", async () => {
   const seen = new Set<string>();
   const property = fc.property(steps, (history) => {
     const [check, render] = [createChecker(), createRenderer()];
@@ -197,7 +197,7 @@ it("gives the findings and policies of a full admission after any edits, kept or
       if (!isDryRun) head = files;
     }
   });
-  fc.assert(property, { numRuns: 60 });
+  await fc.assert(property, { numRuns: 60 });
   const rules = [
     "rule-id-duplicate",
     "workload-duplicate",

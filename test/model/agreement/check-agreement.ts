@@ -6,7 +6,6 @@ import {
   explainConnection,
   Reachability,
 } from "@ringwall/analysis";
-import { groupBy } from "@ringwall/basics";
 import { renderPolicies } from "@ringwall/engine/testing";
 import { containsCidr, containsTraffic, type RulesetSpec } from "@ringwall/policy";
 import { decideOne, hasDomain, provenance, rulesInOrder } from "@ringwall/rendered";
@@ -105,7 +104,7 @@ function compareAnalysis(fleet: DrawnFleet, addresses: Addresses, chance: Seeded
     (probe.from === OUTSIDER || oracle.decide(probe.from, "outbound", probe).allowed) &&
     (probe.to === OUTSIDER || oracle.decide(probe.to, "inbound", probe).allowed);
   const byMatrix = matrixOf(fleet);
-  const groups = groupBy(allProbes(addresses), (probe) =>
+  const groups = Map.groupBy(allProbes(addresses), (probe) =>
     [...endsOf(probe), probe.protocol, probe.port].join(),
   );
   return Array.from(groups.values()).flatMap((group) => {

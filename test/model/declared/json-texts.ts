@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 /** Matches generated secrets. Nothing else generated looks like one, so any leak is detectable. */
 export const SECRET = /S3CRET[0-9a-f]{8}/;

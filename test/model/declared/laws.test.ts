@@ -1,5 +1,5 @@
 import { IGNITION, RINGWALL } from "@ringwall/declared";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "vitest";
 import { checkLaws } from "./laws.ts";
 import { ignitionSides, ringwallSides } from "./live-sides.ts";
@@ -8,15 +8,15 @@ import { ignitionSides, ringwallSides } from "./live-sides.ts";
 const TREES = 250;
 
 describe("a pulled tree", () => {
-  it("obeys the laws of the ignition profile", () => {
-    fc.assert(
+  it("obeys the laws of the ignition profile", async () => {
+    await fc.assert(
       fc.property(ignitionSides, (side) => checkLaws(IGNITION, side)),
       { numRuns: TREES },
     );
   });
 
-  it("obeys the laws of the ringwall profile", () => {
-    fc.assert(
+  it("obeys the laws of the ringwall profile", async () => {
+    await fc.assert(
       fc.property(ringwallSides, (side) => checkLaws(RINGWALL, side)),
       { numRuns: TREES },
     );

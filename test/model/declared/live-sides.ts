@@ -1,5 +1,5 @@
 import { Content, type LiveTrees, type Manifest, type Os, treeOf } from "@ringwall/declared";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import {
   configByKeyName,
   configWithPasswordPath,

@@ -5,7 +5,7 @@
  */
 import { inspect } from "node:util";
 import { IGNITION, type Profile, RINGWALL } from "@ringwall/declared";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { readFlags } from "../../support/flags.ts";
 import { SEED } from "../../support/seed.ts";
 import { checkLaws } from "./laws.ts";
@@ -35,7 +35,7 @@ const profiles: readonly (readonly [Profile, fc.Arbitrary<LiveSide>])[] = [
 ];
 for (const [profile, sides] of profiles) {
   for (let done = 0; done < trees / 2; done += BATCH) {
-    runBatch(profile, sides, done, Math.min(BATCH, Math.ceil(trees / 2) - done));
+    await runBatch(profile, sides, done, Math.min(BATCH, Math.ceil(trees / 2) - done));
   }
   const seconds = ((performance.now() - started) / 1_000).toFixed(1);
   process.stdout.write(`${profile.name}: ${passed + failed} trees in all after ${seconds} s\n`);
@@ -43,23 +43,22 @@ for (const [profile, sides] of profiles) {
 process.stdout.write(`${passed} passed, ${failed} failed\n`);
 process.exitCode = failed === 0 ? 0 : 1;
 
-function runBatch(
+async function runBatch(
   profile: Profile,
   sides: fc.Arbitrary<LiveSide>,
   done: number,
   count: number,
-): void {
-  const outcome = fc.check(
-    fc.property(sides, (side) => checkLaws(profile, side)),
-    { numRuns: count, seed: seed + done },
-  );
-  if (!outcome.failed) {
-    passed += count;
-    return;
+): Promise<void> {
+  const property = fc.property(sides, (side) => checkLaws(profile, side));
+  const counter = () => ({
+    onAllRunsComplete: (outcome: fc.RunDetails<[LiveSide]>) => {
+      passed += outcome.failed ? Math.max(0, outcome.numRuns - 1) : outcome.numRuns;
+    },
+  });
+  try {
+    await fc.assert(property, { numRuns: count, seed: seed + done, plugins: [counter] });
+  } catch (error) {
+    failed += 1;
+    process.stdout.write(`FAIL ${profile.name}\n${inspect(error)}\n`);
   }
-  passed += Math.max(0, outcome.numRuns - 1);
-  failed += 1;
-  process.stdout.write(
-    `FAIL ${profile.name}\n${fc.defaultReportMessage(outcome)}\n${inspect(outcome.errorInstance)}\n`,
-  );
 }

@@ -2,7 +2,7 @@ import { Content, pull, RINGWALL, render } from "@ringwall/declared";
 import { renderPolicies } from "@ringwall/engine/testing";
 import { admitTree, documentPath, readTree, rulesetText } from "@ringwall/policy";
 import { bodyDigest } from "@ringwall/rendered";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 
 const ROLES = ["web", "api", "db"];
@@ -115,8 +115,8 @@ function throughPull(files) {
   return new Map(Array.from(layers.core, ([path, content]) => [path, content.text()]));
 }
 
-it("short and long forms give every workload the same digest, also through pull and as drafts", () => {
-  fc.assert(
+it("short and long forms give every workload the same digest, also through pull and as drafts", async () => {
+  await fc.assert(
     fc.property(trees, (tree) => {
       const [short, long] = [filesOf(tree, "short"), filesOf(tree, "long")];
       const wanted = digestsOf(long);

@@ -1,6 +1,6 @@
 import type { SourceChange } from "@ringwall/engine";
 import { configurations, orderedConfigurations, workloadLists } from "@ringwall/policy/testing";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "vitest";
 import { EngineRun } from "./engine-run.ts";
 import { expectedOf } from "./expected.ts";
@@ -9,8 +9,8 @@ describe("Engine", () => {
   it.each([
     ["inbound allow rules", configurations],
     ["ordered rules", orderedConfigurations],
-  ])("matches the reference definitions for any fleet with %s", (_forms, arbitrary) => {
-    fc.assert(
+  ])("matches the reference definitions for any fleet with %s", async (_forms, arbitrary) => {
+    await fc.assert(
       fc.property(arbitrary, workloadLists, (configuration, list) => {
         const run = new EngineRun();
         run.apply([

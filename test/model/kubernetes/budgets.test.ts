@@ -1,7 +1,7 @@
 import { type Budgets, DEFAULT_BUDGETS, KubernetesModel } from "@ringwall/kubernetes";
 import { type ClusterTranslation, PolicyModel } from "@ringwall/kubernetes/policies";
 import { admit } from "@ringwall/policy";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import {
   address4,
@@ -204,7 +204,7 @@ it("counts the prefixes that exceptions leave towards the size of a cluster's po
   expect(first.references.get("Namespace tenant")).toMatchObject({ namespace: "tenant" });
 });
 
-it("gives the result of a fresh start after any changes and previews", () => {
+it("gives the result of a fresh start after any changes and previews", async () => {
   const namespace = fc.constantFrom("a", "b", "c");
   const labels = fc.record({ app: fc.constantFrom("x", "y", "z") });
   const pods = fc
@@ -280,6 +280,6 @@ it("gives the result of a fresh start after any changes and previews", () => {
       [],
     );
   });
-  fc.assert(property, { numRuns: 20 });
+  await fc.assert(property, { numRuns: 20 });
   expect(closed).toBeGreaterThan(0);
 }, 60_000);

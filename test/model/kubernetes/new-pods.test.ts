@@ -22,7 +22,7 @@ import {
   schemaLevelOf,
 } from "@ringwall/rendered";
 import { EnforcementMode, Protocol, RuleDirection, type WorkloadPolicy } from "@ringwall/wire";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import {
   type Cluster,
@@ -164,9 +164,9 @@ describe("the decision for new pods", () => {
   it("opens no namespace in which a new pod's rendered policy drops anything", {
     tags: "core",
     timeout: 60_000 + RUNS * 100,
-  }, () => {
+  }, async () => {
     const seen = new Set<string>();
-    fc.assert(
+    await fc.assert(
       fc.property(
         clusters,
         authored,
@@ -195,7 +195,7 @@ describe("the decision for new pods", () => {
     expect(seen).toEqual(new Set(["open", "restricted"]));
   });
 
-  it("equals that of a fresh start after any changes", { tags: "core" }, () => {
+  it("equals that of a fresh start after any changes", { tags: "core" }, async () => {
     const step = fc.tuple(
       fc.nat(5),
       fc.constantFrom(0, 0, 0, 1),
@@ -206,7 +206,7 @@ describe("the decision for new pods", () => {
       merged({}),
       withClusterPolicies(FOLLOWED, { index: undefined, rulesets: new Map() }),
     ].map(({ rulesets }) => rulesets.slice(-1));
-    fc.assert(
+    await fc.assert(
       fc.property(
         named(ruleset, 4),
         named(unit, 3),
@@ -347,13 +347,13 @@ describe("the decision for new pods", () => {
 
   it("reaches only nodes, and changes neither their rules nor their schema level", {
     tags: "core",
-  }, () => {
+  }, async () => {
     const decision = { enforcesPods: true, openNamespaces: new Set(["a", "a-b"]) };
     const fleet = [
       workload("node", { [NODE_LABEL]: "true", app: "b" }),
       workload("host", { app: "b" }),
     ];
-    fc.assert(
+    await fc.assert(
       fc.property(named(ruleset, 3), (rulesets) => {
         const configuration = { ...FOLLOWED, rulesets };
         const summarize = (policies: ReadonlyMap<string, WorkloadPolicy>) => [

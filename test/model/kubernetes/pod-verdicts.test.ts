@@ -2,7 +2,7 @@
 import { explainConnection, PodVerdicts, toPolicyRule } from "@ringwall/analysis";
 import { kubernetesRulesets } from "@ringwall/kubernetes/policies";
 import { Protocol } from "@ringwall/wire";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 
 const [NAMESPACES, APPS, PORTS] = [
@@ -74,7 +74,7 @@ function cachedVerdicts(rulesets) {
   return PAIRS.map(({ from, to, port }) => verdicts.allows(from, to, Protocol.TCP, port));
 }
 
-it("the cached verdicts are those of explain", { timeout: 120_000 }, () => {
+it("the cached verdicts are those of explain", { timeout: 120_000 }, async () => {
   const workloads = PODS.map(
     ({ id, labels, address }) =>
       ({
@@ -87,7 +87,7 @@ it("the cached verdicts are those of explain", { timeout: 120_000 }, () => {
         enforced: true,
       }) as const,
   );
-  fc.assert(
+  await fc.assert(
     fc.property(policies, (some) => {
       const rulesets = translate(some);
       const configuration = {
@@ -108,8 +108,8 @@ it("the cached verdicts are those of explain", { timeout: 120_000 }, () => {
   );
 });
 
-it("a rule that is written back allows what its original does", { timeout: 120_000 }, () => {
-  fc.assert(
+it("a rule that is written back allows what its original does", { timeout: 120_000 }, async () => {
+  await fc.assert(
     fc.property(policies, (some) => {
       const rulesets = translate(some);
       const rewritten = some.map(({ namespace, spec }, at) => {

@@ -1,5 +1,5 @@
 /** Random valid clusters, drawn from few values so that policies and pods often match. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { Cluster, ClusterPod } from "../../support/kubernetes/translated-cluster.ts";
 import type { Peer, Policy, Port, ProtocolMatch, Rule, Selector } from "./api-evaluator.ts";
 

@@ -4,7 +4,7 @@ import { kubernetesReports } from "@ringwall/kubernetes";
 import { readManifest } from "@ringwall/kubernetes/edits";
 import { effectiveWorkloads, type WorkloadSpec } from "@ringwall/policy";
 import { GuestRunSchema } from "@ringwall/wire";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { parseAllDocuments } from "yaml";
 import {
@@ -167,8 +167,8 @@ const applications = fc.uniqueArray(
 );
 
 describe("suggested NetworkPolicies", { timeout: 60_000 + RUNS * 500 }, () => {
-  it("allow exactly the observed pairs of applications and ports, after another rollout", () => {
-    fc.assert(
+  it("allow exactly the observed pairs of applications and ports, after another rollout", async () => {
+    await fc.assert(
       fc.property(applications, fc.array(fc.nat(), { maxLength: 12 }), (drawn, picks) => {
         const generation = (number: number): TestPod[] =>
           drawn.map(({ ns, labels, revisionKey, isRunning }, at) => {

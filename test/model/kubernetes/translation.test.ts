@@ -1,5 +1,5 @@
 import { kubernetesRulesets } from "@ringwall/kubernetes/policies";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import {
   connectionsOf,
@@ -19,9 +19,9 @@ describe("translated network policies", { timeout: 60_000 + RUNS * 500 }, () => 
   ] as const)(
     "decide every connection as the API describes, on the same side (%s)",
     { tags: "core" },
-    (way, runs) => {
+    async (way, runs) => {
       const verdicts = new Set<string | undefined>();
-      fc.assert(
+      await fc.assert(
         fc.property(clusters, (cluster) => {
           const refusal = translateCluster(cluster, way);
           const wrong = connectionsOf(cluster.pods, EXTERNALS, PROBES).find((connection) => {
@@ -37,8 +37,8 @@ describe("translated network policies", { timeout: 60_000 + RUNS * 500 }, () => 
     },
   );
 
-  it("do not depend on the order of the objects", { tags: "core" }, () => {
-    fc.assert(
+  it("do not depend on the order of the objects", { tags: "core" }, async () => {
+    await fc.assert(
       fc.property(clusters, (cluster) => {
         const list = kubectlList(cluster);
         const reversed = { ...list, items: list.items.toReversed() };

@@ -39,7 +39,7 @@ export async function shrink(
     return violation !== undefined && violation.invariant === failed.violation?.invariant;
   };
   for (let size = Math.ceil(keep.length / 2); size >= 1; size = Math.floor(size / 2)) {
-    for (let start = 0; start < keep.length; ) {
+    for (let start = 0; start < keep.length;) {
       if (tries >= budget.tries || performance.now() >= budget.untilMs) return { keep, tries };
       const candidate = [...keep.slice(0, start), ...keep.slice(start + size)];
       if (await breaks(candidate)) {
@@ -55,7 +55,7 @@ export async function shrink(
 /** Formats step numbers as ranges, such as `3,7-9`. */
 export function formatSteps(steps: readonly number[]): string {
   const ranges: string[] = [];
-  for (let at = 0; at < steps.length; ) {
+  for (let at = 0; at < steps.length;) {
     const first = steps[at] ?? 0;
     let end = at;
     while (steps[end + 1] === (steps[end] ?? 0) + 1) end += 1;

@@ -32,7 +32,7 @@ it.skipIf(missingPrerequisites().length > 0)(
     await server.run(documented("drill=empty"));
     await server.waitFor("systemctl is-active ringwall-backup");
     await server.waitFor("ringwall token create --id after-loss");
-    for (const later = new Set<string>(); later.size < 6; ) later.add(await backUpAgain());
+    for (const later = new Set<string>(); later.size < 6;) later.add(await backUpAgain());
     expect(await server.run("journalctl -u ringwall-backup")).toContain(`${good} has history`);
     expect((await server.run(ARCHIVES)).trim().split("\n")).toHaveLength(6);
     expect(await server.attempt(`ringwall backup ${good}`)).toMatchObject({ code: 6 });

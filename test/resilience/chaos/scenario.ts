@@ -23,12 +23,7 @@ export interface Measured {
  * - `small-disk`: the store is on a disk that can be filled
  */
 export type GroundKind =
-  | "shared"
-  | "fresh"
-  | "cluster"
-  | "proxied"
-  | "proxied-agents"
-  | "small-disk";
+  "shared" | "fresh" | "cluster" | "proxied" | "proxied-agents" | "small-disk";
 
 /** A chaos test: injects a fault while the fleet is being changed. */
 export interface Scenario {

@@ -135,7 +135,7 @@ async function changeUntil(
   everyMs: number,
   change: () => Promise<void>,
 ): Promise<void> {
-  for (let nextMs = performance.now(); nextMs < untilMs; ) {
+  for (let nextMs = performance.now(); nextMs < untilMs;) {
     await change();
     nextMs = Math.max(nextMs + everyMs, performance.now());
     const waitMs = Math.min(nextMs, untilMs) - performance.now();

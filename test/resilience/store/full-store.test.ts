@@ -140,7 +140,7 @@ async function storeFiller({ plane }: Ground, size: number): Promise<boolean> {
 
 /** Fills the store until NATS refuses even a small write. */
 async function fill(ground: Ground): Promise<void> {
-  for (let size = FILLER_BYTES; size >= 64; ) if (!(await storeFiller(ground, size))) size /= 2;
+  for (let size = FILLER_BYTES; size >= 64;) if (!(await storeFiller(ground, size))) size /= 2;
 }
 
 function empty({ plane }: Ground): Promise<unknown> {
@@ -323,7 +323,7 @@ async function respondWithBallast(ground: Ground): Promise<void> {
 
 /** Uploads files, as an author's dry runs do, until even a small one is refused for lack of room. */
 async function uploadUntilRefused({ plane }: Ground): Promise<void> {
-  for (let size = 4 * FILLER_BYTES; size >= 64; ) {
+  for (let size = 4 * FILLER_BYTES; size >= 64;) {
     const data = randomBytes(size);
     const request = { sha256: hash("sha256", data, "buffer"), count: 1, data };
     const { error } = await api(plane.bus).call("config.blob", request, { timeoutMs: ANSWER_MS });

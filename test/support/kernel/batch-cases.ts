@@ -10,7 +10,7 @@ import {
   type Table,
   TableDriver,
 } from "@ringwall/nftables";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { runNft } from "../../../packages/host/nftables/src/driver/run-nft.ts";
 import { commitBatch, encodeBatch } from "../../../packages/host/nftables/src/netlink/batch.ts";
 import { parseTableId } from "../../../packages/host/nftables/src/netlink/messages.ts";
@@ -67,7 +67,7 @@ async function listSets(nft: readonly string[], table: string): Promise<string[]
 const leavesSameSets: BatchCase = async (nft, numRuns) => {
   const load = async (script: string) => (await runNft(nft, ["-f", "-"], script)).ok;
   const outcomes = new Set<boolean>();
-  const property = fc.asyncProperty(histories, async ({ family, initial, transactions }) => {
+  const property = fc.property(histories, async ({ family, initial, transactions }) => {
     const batched = addressTable(`${family} batched`, initial);
     const scripted = addressTable(`${family} scripted`, initial);
     assert(await load(fullScript(batched) + fullScript(scripted)));

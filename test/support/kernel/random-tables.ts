@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { formatIp, parseV4, parseV6 } from "@ringwall/addresses";
 import { runNft, TableDriver } from "@ringwall/nftables";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { readNftListing } from "./nft-listing.ts";
 
 const group = fc.oneof(fc.constantFrom(0, 0xffff), fc.nat(0xffff));
@@ -104,7 +104,7 @@ function normalize(element: ReturnType<typeof JSON.parse>, isInterval: boolean):
 }
 
 export async function listsLikeNft(nft: readonly string[], numRuns: number): Promise<void> {
-  const property = fc.asyncProperty(tables, async ([family, parts]) => {
+  const property = fc.property(tables, async ([family, parts]) => {
     const table = `${family} drawn`;
     const contents = parts.map((part, at) => part(`n${at}`));
     const script = `table ${table}\ndelete table ${table}\ntable ${table} {\nchain target { }\n${contents.join("\n")}\n}\n`;

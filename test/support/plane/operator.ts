@@ -112,7 +112,7 @@ export class Operator {
   /** Number of commits in the log. */
   async commits(): Promise<number> {
     let count = 0;
-    for (let more = true, before = 0n; more; ) {
+    for (let more = true, before = 0n; more;) {
       const answer = await api(this.#bus).call(
         "config.commits",
         { beforeSequence: before },
@@ -177,7 +177,7 @@ export class Operator {
   /** Delivery states of every workload. */
   async statuses(timeoutMs = CALL_MS): Promise<readonly WorkloadStatus[]> {
     const all: WorkloadStatus[] = [];
-    for (let more = true; more; ) {
+    for (let more = true; more;) {
       const answer = await api(this.#bus).call(
         "status.list",
         { after: all.at(-1)?.workload ?? "", limit: LIST_PAGE },

@@ -1,6 +1,6 @@
 // Runs before each test file.
 import { flushCompileCache } from "node:module";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { afterAll } from "vitest";
 import { SEED } from "../seed.ts";
 

@@ -13,7 +13,7 @@ import {
   type WorkloadSpec,
 } from "@ringwall/policy";
 import { EnforcementMode } from "@ringwall/wire";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { policyOf } from "../../support/kernel/policies.ts";
 import { kernelSuite } from "./kernel-suite.ts";
@@ -146,10 +146,10 @@ kernelSuite("any configuration that passes admission", () => {
     return compileNftables(policy, {});
   }
 
-  it("compiles to scripts that nft accepts, for arbitrary addresses, ports, names and sizes", () => {
+  it("compiles to scripts that nft accepts, for arbitrary addresses, ports, names and sizes", async () => {
     let admitted = 0;
     const trees = fc.array(tree, { minLength: TREES_PER_RUN, maxLength: TREES_PER_RUN });
-    fc.assert(
+    await fc.assert(
       fc.property(trees, (written) => {
         const scripts = written.map(scriptOf).filter((script) => script !== undefined);
         admitted += scripts.length;

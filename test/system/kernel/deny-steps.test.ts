@@ -2,7 +2,7 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { inNetns, Netlab } from "@ringwall/devenv";
 import { eventually } from "@ringwall/testkit";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { afterEach, beforeEach, expect, it } from "vitest";
 import { Machine } from "../../support/kernel/machine.ts";
 import { type OrderedText, withOrdered } from "../../support/kernel/ordered-policies.ts";

@@ -7,7 +7,7 @@ import { planUpdate, REFUSAL_CONFIRM_MS } from "@ringwall/nftables";
 import { canonical, decideOne, rulesInOrder } from "@ringwall/rendered";
 import { eventually } from "@ringwall/testkit";
 import { Protocol, RuleDirection, type WorkloadPolicy } from "@ringwall/wire";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from "vitest";
 import {
   type CompiledTable,
@@ -59,9 +59,9 @@ const peers = fc.oneof(
 );
 
 /** Returns policies of which each five in a row have the same rules, with other peers. */
-function drawPolicies(count: number, seed: number) {
-  const shapes = fc.sample(shape, { seed, numRuns: Math.ceil(count / 5) });
-  const drawn = fc.sample(peers, { seed, numRuns: count * 8 });
+async function drawPolicies(count: number, seed: number) {
+  const shapes = await fc.sample(shape, { seed, numRuns: Math.ceil(count / 5) });
+  const drawn = await fc.sample(peers, { seed, numRuns: count * 8 });
   return Array.from({ length: count }, (_, at) => {
     const rules = shapes[Math.floor(at / 5)] ?? [];
     return withOrdered(
@@ -135,7 +135,10 @@ kernelSuite("changes to the table of guests", () => {
       restart();
       await backend.install(tableOf({}));
       const loaded = await handle();
-      const [some, others] = [drawPolicies(rounds, seed), drawPolicies(2 * rounds, seed + 1)];
+      const [some, others] = [
+        await drawPolicies(rounds, seed),
+        await drawPolicies(2 * rounds, seed + 1),
+      ];
       for (const [round, shared] of some.entries()) {
         const [routed2 = shared, bridged2 = shared] = others.slice(2 * round);
         const policies = { routed1: shared, bridged1: shared, routed2, bridged2 };
@@ -162,7 +165,7 @@ kernelSuite("changes to the table of guests", () => {
       timeout: DEADLINE_MS,
     }, async () => {
       const probe = { from: "far", to: "routed1", port: 9 } as const;
-      const drawn = drawPolicies(steps * 6, seed);
+      const drawn = await drawPolicies(steps * 6, seed);
       const denying = drawn.filter(
         (policy) => !allows(policy, RuleDirection.INBOUND, "far", probe),
       );

@@ -4,7 +4,7 @@ import { inNetns } from "@ringwall/devenv";
 import { EventSocket, RequestSocket, typeOf } from "@ringwall/netlink";
 import { GUEST_TABLE, NO_DRIFT, regularChain, TableDriver } from "@ringwall/nftables";
 import { eventually } from "@ringwall/testkit";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from "vitest";
 import { PORT_TABLE } from "../../../packages/host/guest-tables/src/ports/port-table.ts";
 import { NftLister } from "../../../packages/host/nftables/src/driver/nftables-lister.ts";
@@ -92,7 +92,7 @@ kernelSuite("drift checks on an idle host", () => {
     const backend = await start(2);
     const edits = [...HARMLESS, ...HARMFUL];
     const orders = fc.shuffledSubarray(edits, { minLength: edits.length });
-    for (const edit of fc.sample(orders, { seed: SEED, numRuns: 1 }).flat()) {
+    for (const edit of (await fc.sample(orders, { seed: SEED, numRuns: 1 })).flat()) {
       await lab.nft("node", edit);
       const { repaired } = await backend.repairDrift();
       expect(repaired > 0, `seed ${SEED}: ${edit}`).toBe(HARMFUL.includes(edit));

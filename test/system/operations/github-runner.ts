@@ -5,8 +5,6 @@ import { delimiter, dirname, join } from "node:path";
 import { runInNewContext } from "node:vm";
 import { parse } from "yaml";
 import { provideCondaProgram } from "../../../scripts/conda-program.ts";
-import { provideNode } from "../../../scripts/node.mjs";
-import { OLDEST_NODE } from "../../../scripts/release/bundles.ts";
 import { cleanEnvironment, MAIN, NODE } from "../../support/cli/command.ts";
 import { ROOT } from "../../support/plane/paths.ts";
 import { type GitHubRepository, REPOSITORY_ID } from "./github-api.ts";
@@ -45,7 +43,7 @@ export interface Trigger {
   readonly only?: string;
   /** Replaces inputs of the action. */
   readonly inputs?: Values;
-  /** Runs the installation, on the oldest supported Node. Otherwise the CLI of the other tests stands in for its result. */
+  /** Runs the installation. Otherwise the CLI of the other tests stands in for its result. */
   readonly install?: boolean;
 }
 
@@ -131,12 +129,13 @@ export class Runner {
     const context = { ...given, runner: { temp } };
     const action = join(install ? await this.#downloadAction() : ROOT, ACTION);
     writeFileSync(join(this.path, "gh/config.yml"), `http_unix_socket: ${repository.socket}\n`);
-    const node = install ? await provideNode(ROOT, () => {}, OLDEST_NODE) : NODE;
-    const variables = this.#variables(action, trigger, node);
+    const variables = this.#variables(action, trigger);
     const steps: Step[] = parse(readFileSync(join(action, "action.yml"), "utf8")).runs.steps;
     const outcome = { failed: false, said: "" };
     for (const step of steps) {
       if (!isDue(step.if, context, outcome.failed)) continue;
+      // This runner's Node is already on its PATH.
+      if (step.uses?.startsWith("actions/setup-node@")) continue;
       const inputs = expand(step.with, context);
       if (step.uses?.startsWith("actions/upload-artifact@")) {
         const { name = "", path = "" } = inputs;
@@ -168,11 +167,11 @@ export class Runner {
     return target;
   }
 
-  #variables(action: string, { event, branch = "main" }: Trigger, node: string): NodeJS.ProcessEnv {
+  #variables(action: string, { event, branch = "main" }: Trigger): NodeJS.ProcessEnv {
     const inherited = cleanEnvironment();
     return {
       ...inherited,
-      PATH: [dirname(node), inherited.PATH, dirname(this.#gh)].join(delimiter),
+      PATH: [dirname(NODE), inherited.PATH, dirname(this.#gh)].join(delimiter),
       HOME: join(this.path, "home"),
       npm_config_userconfig: inherited.npm_config_userconfig ?? join(homedir(), ".npmrc"),
       CI: "true",

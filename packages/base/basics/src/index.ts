@@ -2,11 +2,9 @@ export { abbreviateLines, abbreviateList, andMore } from "./abbreviate.ts";
 export { AgentError, type AgentErrorCode } from "./agent-error.ts";
 export { Backoff, backoffMs } from "./backoff.ts";
 export { count } from "./count.ts";
-export { type Deferred, deferred } from "./deferred.ts";
 export { describeError, type ErrorReport, reportError } from "./error-report.ts";
 export { escapeControls, UNSAFE_CHARACTERS } from "./escape-controls.ts";
 export { firstIndex } from "./first-index.ts";
-export { groupBy } from "./group-by.ts";
 export {
   type FindingLine,
   OperatorError,

@@ -2,13 +2,7 @@ import { RingwallError, type RingwallErrorOptions } from "./ringwall-error.ts";
 
 /** Error categories. The CLI maps each to an exit code. */
 export type OperatorErrorCode =
-  | "usage"
-  | "invalid"
-  | "transport"
-  | "denied"
-  | "refused"
-  | "not-converged"
-  | "interrupted";
+  "usage" | "invalid" | "transport" | "denied" | "refused" | "not-converged" | "interrupted";
 
 /** A validation error or warning at a position in a file, in display and JSON form. */
 export interface FindingLine {

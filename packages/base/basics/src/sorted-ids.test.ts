@@ -1,11 +1,11 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { firstAfter, SortedIds } from "./sorted-ids.ts";
 
 describe("SortedIds", () => {
-  it("stays in byte order through additions and removals", () => {
+  it("stays in byte order through additions and removals", async () => {
     const id = fc.stringMatching(/^[a-z0-9_-]{1,4}$/);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(id), fc.array(fc.tuple(id, fc.boolean())), (bulk, changes) => {
         const ids = new SortedIds();
         const wanted = new Set<string>();
@@ -30,13 +30,13 @@ describe("SortedIds", () => {
   });
 });
 
-it("SortedIds equals a sorted array while its chunks split and empty", () => {
+it("SortedIds equals a sorted array while its chunks split and empty", async () => {
   const [ids, model] = [new SortedIds(), new Set<string>()];
   const all = Array.from({ length: 4000 }, (_, at) => `id-${at}`);
   const repeated = [...all, ...all.slice(0, 500)];
   const shuffled = fc.shuffledSubarray(repeated, { minLength: repeated.length });
   for (const [seed, action] of (["add", "delete", "add"] as const).entries()) {
-    const [order = []] = fc.sample(shuffled, { seed, numRuns: 1 });
+    const [order = []] = await fc.sample(shuffled, { seed, numRuns: 1 });
     for (const [at, id] of order.entries()) {
       ids[action](id);
       model[action](id);

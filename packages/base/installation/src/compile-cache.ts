@@ -11,14 +11,10 @@ import {
 const WRITABLE_BY_OTHERS = 0o022;
 const STICKY = 0o1000;
 
-/** The compile cache needs Node 22.1, and this function Node 22.8. */
-const loader: typeof module & { enableCompileCache?(directory: string): unknown } = module;
-
 /** Caches the compiled code of modules that this process loads from now on. Never throws or prints. */
 export function enableCompileCache(): void {
-  if (loader.enableCompileCache === undefined) return;
   const directory = compileCacheDirectory(process.env);
-  if (directory !== undefined) loader.enableCompileCache(directory);
+  if (directory !== undefined) module.enableCompileCache(directory);
 }
 
 /** Returns `environment` for another Node process, with the compile cache if there is a safe one. */

@@ -2,7 +2,6 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { create } from "@bufbuild/protobuf";
-import { deferred } from "@ringwall/basics";
 import { bodyDigest, canonical } from "@ringwall/rendered";
 import {
   type Down,
@@ -70,7 +69,7 @@ describe("boot", () => {
     );
     const backend = new MemoryBackend();
     await open().save({ ...STORED, inputs: older });
-    const ended = deferred<void>();
+    const ended = Promise.withResolvers<void>();
     const store = Object.assign(open(), {
       prepare: () => new Promise<void>(() => ended.resolve()),
     });

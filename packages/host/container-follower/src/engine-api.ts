@@ -7,8 +7,7 @@ export type Labels = Readonly<Record<string, string>>;
 
 /** Which engine answers on a socket. */
 export type EngineKind =
-  | { readonly name: "docker"; readonly apiMinor: number }
-  | { readonly name: "podman" };
+  { readonly name: "docker"; readonly apiMinor: number } | { readonly name: "podman" };
 
 /** One line of `GET /events`. */
 export interface EngineEvent {

@@ -1,6 +1,6 @@
 import { existsSync, realpathSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
-import { Backoff, type Deferred, deferred, messageOf, systemCode } from "@ringwall/basics";
+import { Backoff, messageOf, systemCode } from "@ringwall/basics";
 import { ActivationGuard } from "./activation-guard.ts";
 import { EngineConnection } from "./engine-connection.ts";
 import type { ImageMemory } from "./image-memory.ts";
@@ -53,7 +53,7 @@ export class EngineFollower {
   readonly #otherSockets: readonly string[];
   readonly #onChange: () => void;
   readonly #guard: ActivationGuard;
-  #wake: Deferred<void> = deferred();
+  #wake: PromiseWithResolvers<void> = Promise.withResolvers();
   #late: NodeJS.Timeout | undefined;
 
   constructor(
@@ -140,7 +140,7 @@ export class EngineFollower {
     );
     setTimeout(() => this.verify(), SUBSCRIBED_MS).unref();
     for (;;) {
-      this.#wake = deferred();
+      this.#wake = Promise.withResolvers();
       await watch(lister.survey());
       connection.throwIfEnded();
       this.#lister = lister;

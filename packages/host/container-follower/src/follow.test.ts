@@ -4,7 +4,6 @@ import { createServer, type ServerResponse } from "node:http";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fromJsonString } from "@bufbuild/protobuf";
-import { deferred } from "@ringwall/basics";
 import { eventually } from "@ringwall/testkit";
 import { type ContainerList, ContainerListSchema } from "@ringwall/wire";
 import { afterEach, beforeEach, expect, test } from "vitest";
@@ -57,7 +56,7 @@ class FakeEngine {
 
   /** Holds back the answers about a container. Resolves once one is held, to a function that sends them. */
   async hold(id: string, cause: () => void): Promise<() => void> {
-    const [asked, released] = [deferred<void>(), deferred<void>()];
+    const [asked, released] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
     this.beforeSending = (url) => {
       if (url !== `/containers/${id}/json`) return;
       asked.resolve();

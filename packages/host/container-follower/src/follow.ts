@@ -2,7 +2,7 @@
 import { mkdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { create, toJsonString } from "@bufbuild/protobuf";
-import { deferred, messageOf } from "@ringwall/basics";
+import { messageOf } from "@ringwall/basics";
 import { type ContainerList, ContainerListSchema } from "@ringwall/wire";
 import { CONTAINER_LIST_INTERVAL_MS } from "@ringwall/wire/node";
 import { EngineFollower, SLOW } from "./engine-follower.ts";
@@ -23,7 +23,7 @@ export async function follow(
   stop: AbortSignal,
 ): Promise<void> {
   const { sockets, listPath } = settings;
-  const ended = deferred<void>();
+  const ended = Promise.withResolvers<void>();
   stop.addEventListener("abort", () => ended.resolve());
   let { rootlessUsers } = findContainerProcesses();
   const done = new AbortController();

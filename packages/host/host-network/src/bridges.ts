@@ -1,6 +1,5 @@
 /** Decides whose bridge each one is. A firewall may close a bridge only if no other machine is behind it. */
 import { readdirSync, readFileSync } from "node:fs";
-import { groupBy } from "@ringwall/basics";
 import type { Link } from "./links.ts";
 import type { RouteTable } from "./routes.ts";
 
@@ -46,7 +45,7 @@ export function classifyBridges(
   links: readonly Link[],
   { trustedUplinks }: Pick<RouteTable, "trustedUplinks">,
 ): Map<string, BridgeRole> {
-  const ports = groupBy(links, ({ master }) => master ?? "");
+  const ports = Map.groupBy(links, ({ master }) => master ?? "");
   const roleOf = (name: string): BridgeRole =>
     trustedUplinks.includes(name) ? "uplink" : roleByPorts(ports.get(name) ?? []);
   const bridges = links.filter(({ kind }) => kind === "bridge");

@@ -1,5 +1,4 @@
 /** The host's interfaces, with their addresses. */
-import { groupBy } from "@ringwall/basics";
 import { type Netns, withSocket } from "@ringwall/netlink";
 import { listCached } from "./events/listing-cache.ts";
 import { ADDRESS_DUMP } from "./rtnetlink/address-messages.ts";
@@ -71,7 +70,7 @@ export async function readLinksAgain(
 function dumpLinks(netns: Netns): Promise<Link[]> {
   return withSocket("route", netns, async (socket) => {
     const links = await dumpFrom(socket, LINK_DUMP);
-    const addresses = groupBy(await dumpFrom(socket, ADDRESS_DUMP), ({ link }) => link);
+    const addresses = Map.groupBy(await dumpFrom(socket, ADDRESS_DUMP), ({ link }) => link);
     const names = new Map(links.map(({ index, name }) => [index, name]));
     return links.map(({ bridgeIndex, hasCarrier, filters: _, ...link }) => {
       const master = bridgeIndex === undefined ? undefined : names.get(bridgeIndex);

@@ -87,7 +87,7 @@ export function errnoOf(message: Buffer): number {
 /** Returns the messages of a datagram. The last one may lack its padding. */
 export function splitDatagram(datagram: Buffer): Buffer[] {
   const messages: Buffer[] = [];
-  for (let at = 0; at < datagram.length; ) {
+  for (let at = 0; at < datagram.length;) {
     const length = datagram.readUInt32LE(at);
     if (length < HEADER_BYTES || at + length > datagram.length)
       throw new RangeError(`a message of ${length} bytes has room for ${datagram.length - at}`);
@@ -119,7 +119,7 @@ export function readList(nested: Buffer = EMPTY): Attributes[] {
 }
 
 function forEachAttribute(bytes: Buffer, visit: (value: Buffer, type: number) => void): void {
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const length = bytes.readUInt16LE(at);
     if (length < ATTRIBUTE_HEADER_BYTES || at + length > bytes.length)
       throw new RangeError(`an attribute of ${length} bytes has room for ${bytes.length - at}`);

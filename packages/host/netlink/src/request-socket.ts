@@ -93,7 +93,7 @@ export class RequestSocket {
     const { last, flags } = await this.#exclusively(async () => {
       if (isQuick) writeSync(this.#fd, request);
       else await writeInThread(this.#fd, request);
-      for (let flags = 0; ; ) {
+      for (let flags = 0; ;) {
         const messages = await (isQuick ? this.#receiveInSlices() : this.#receiveSlowly());
         if (messages === undefined) throw new RangeError("a dump has no end");
         for (const message of messages) {

@@ -9,7 +9,7 @@ import {
   protocolOfIpNumber,
   RuleDirection,
 } from "@ringwall/wire";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { failedTests } from "./connection-tests/failed-tests.ts";
 import { partPath } from "./connection-tests/test-part.ts";
@@ -116,7 +116,7 @@ function explain(c: Configuration, list: WorkloadSpec[], from: string, to: strin
 }
 
 describe("analyses agree with rendered policies", { timeout: TIMEOUT_MS }, () => {
-  it("explain, between addresses and workloads", () => {
+  it("explain, between addresses and workloads", async () => {
     const address = fc.constantFrom(...ADDRESSES);
     const property = fc.property(
       orderedConfigurations,
@@ -140,10 +140,10 @@ describe("analyses agree with rendered policies", { timeout: TIMEOUT_MS }, () =>
         }
       },
     );
-    fc.assert(property, RUNS);
+    await fc.assert(property, RUNS);
   });
 
-  it("explain, from a workload to a workload or a prefix", () => {
+  it("explain, from a workload to a workload or a prefix", async () => {
     const property = fc.property(
       orderedConfigurations,
       fleets,
@@ -171,10 +171,10 @@ describe("analyses agree with rendered policies", { timeout: TIMEOUT_MS }, () =>
         }
       },
     );
-    fc.assert(property, RUNS);
+    await fc.assert(property, RUNS);
   });
 
-  it("connection changes, inside and out of the fleet", () => {
+  it("connection changes, inside and out of the fleet", async () => {
     const property = fc.property(changes, fleets, target, ([before, after], list, { packet }) => {
       const [then, now] = renderChange(before, after, list);
       const { opens, closes, outbound } = connectionChanges(before, after, list);
@@ -228,10 +228,10 @@ describe("analyses agree with rendered policies", { timeout: TIMEOUT_MS }, () =>
         }
       }
     });
-    fc.assert(property, RUNS);
+    await fc.assert(property, RUNS);
   });
 
-  it("recorded connections, in both directions", () => {
+  it("recorded connections, in both directions", async () => {
     const property = fc.property(changes, fleets, target, ([before, after], list, { packet }) => {
       const [then, now] = renderChange(before, after, list);
       const parties = ADDRESSES.map((address) => {
@@ -262,10 +262,10 @@ describe("analyses agree with rendered policies", { timeout: TIMEOUT_MS }, () =>
         }
       }
     });
-    fc.assert(property, RUNS);
+    await fc.assert(property, RUNS);
   });
 
-  it("the matrix", () => {
+  it("the matrix", async () => {
     const property = fc.property(orderedConfigurations, fleets, (c, list) => {
       const rendered = renderEnforced(c, list);
       const groups = list.map((_, at) => [at]);
@@ -284,10 +284,10 @@ describe("analyses agree with rendered policies", { timeout: TIMEOUT_MS }, () =>
         }
       }
     });
-    fc.assert(property, RUNS);
+    await fc.assert(property, RUNS);
   });
 
-  it("connection tests", () => {
+  it("connection tests", async () => {
     const to = fc.constantFrom<PartySpec[]>(
       { workload: "w1" },
       { workload: "w2" },
@@ -336,6 +336,6 @@ describe("analyses agree with rendered policies", { timeout: TIMEOUT_MS }, () =>
           expect(failed.at(-1)).toMatchObject({ test: 1, part: { kind: "nothing-allowed" } });
       },
     );
-    fc.assert(property, RUNS);
+    await fc.assert(property, RUNS);
   });
 });

@@ -16,7 +16,7 @@ import {
   WorkloadRecordSchema,
   WorkloadStatusSchema,
 } from "@ringwall/wire";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { failedTests } from "./connection-tests/failed-tests.ts";
 import { surelyPassesTests } from "./connection-tests/passes-tests.ts";
@@ -294,9 +294,9 @@ describe("a plan", { timeout: 180_000 }, () => {
     (only?.some((each) => matches(each, name)) ?? true) &&
     !except?.some((each) => matches(each, name));
 
-  it("lists a connection exactly if explain changes for its interface", () => {
+  it("lists a connection exactly if explain changes for its interface", async () => {
     const probes = fc.tuple(fc.constantFrom("db", "vm"), fc.constantFrom(80, 443));
-    fc.assert(
+    await fc.assert(
       fc.property(trees, trees, probes, (before, after, [to, port]) => {
         const { opens, closes } = connectionChanges(before, after, FLEET.workloads);
         for (const name of ["eth0", "wg0", "wg1", "tun0"]) {
@@ -319,12 +319,12 @@ describe("a plan", { timeout: 180_000 }, () => {
     );
   });
 
-  it("lists a connection exactly if explain changes for its name", () => {
+  it("lists a connection exactly if explain changes for its name", async () => {
     const probes = fc.tuple(
       fc.constantFrom("203.0.113.9", "198.51.100.9"),
       fc.constantFrom(80, 443),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(trees, trees, probes, (before, after, [to, port]) => {
         const { opens = [], closes = [] } =
           connectionChanges(before, after, FLEET.workloads).outbound ?? {};

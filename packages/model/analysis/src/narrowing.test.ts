@@ -1,6 +1,6 @@
 import type { PartySpec } from "@ringwall/policy";
 import { configurations, orderedConfigurations, workloadLists } from "@ringwall/policy/testing";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { failedTests } from "./connection-tests/failed-tests.ts";
 import { surelyPassesTests } from "./connection-tests/passes-tests.ts";
@@ -13,7 +13,7 @@ const selector = fc
   .tuple(fc.constantFrom("app", "env", "tier"), fc.constantFrom("a", "b", "c"))
   .map(([key, value]) => ({ [key]: [value] }));
 
-it("finds the same closing workloads for an edit of one ruleset as in the whole fleet", () => {
+it("finds the same closing workloads for an edit of one ruleset as in the whole fleet", async () => {
   let closing = 0;
   const property = fc.property(trees, fleets, selector, (tree, fleet, scope) => {
     const workloads = fleet.map((each) => ({ ...each, enforced: true }));
@@ -29,11 +29,11 @@ it("finds the same closing workloads for an edit of one ruleset as in the whole 
     expect(list(before, after, workloads)).toEqual(whole);
     closing += whole.flat().length;
   });
-  fc.assert(property, { numRuns: RUNS });
+  await fc.assert(property, { numRuns: RUNS });
   expect(closing).toBeGreaterThan(0);
 });
 
-it("never passes a connection test that fails in the whole fleet", () => {
+it("never passes a connection test that fails in the whole fleet", async () => {
   const party: fc.Arbitrary<PartySpec> = fc.oneof(
     fc.record({ workloads: selector }),
     fc.record({ workload: fc.constantFrom("w1", "w2", "w3") }),
@@ -48,6 +48,6 @@ it("never passes a connection test that fails in the whole fleet", () => {
       passed += 1;
     }
   });
-  fc.assert(property, { numRuns: RUNS });
+  await fc.assert(property, { numRuns: RUNS });
   expect(passed).toBeGreaterThan(RUNS / 4);
 });

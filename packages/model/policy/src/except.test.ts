@@ -1,16 +1,16 @@
 import { containsCidr } from "@ringwall/addresses";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { subtractPrefixes } from "./except.ts";
 
 describe("subtractPrefixes", () => {
-  it("keeps exactly the addresses that are in a prefix and in no exception", () => {
+  it("keeps exactly the addresses that are in a prefix and in no exception", async () => {
     const prefix = fc.oneof(
       fc.tuple(fc.nat(15), fc.integer({ min: 28, max: 32 })).map(([n, l]) => `10.0.0.${n}/${l}`),
       fc.tuple(fc.nat(9), fc.integer({ min: 124, max: 128 })).map(([n, l]) => `fd00::${n}/${l}`),
     );
     const hosts = Array.from({ length: 17 }, (_, n) => [`10.0.0.${n}`, `fd00::${n.toString(16)}`]);
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.array(prefix, { maxLength: 3 }),
         fc.array(prefix, { maxLength: 4 }),

@@ -405,12 +405,7 @@ export interface WorkloadSpec {
 
 /** The form of the requests that an alert sink gets. */
 export type AlertFormatName =
-  | "ringwall"
-  | "alertmanager"
-  | "pagerduty"
-  | "google-chat"
-  | "teams"
-  | "slack";
+  "ringwall" | "alertmanager" | "pagerduty" | "google-chat" | "teams" | "slack";
 
 /** A webhook that receives alerts. The server must allow its host with `--alert-hosts`. */
 export interface AlertSinkSpec {

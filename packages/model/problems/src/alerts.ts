@@ -1,4 +1,3 @@
-import { groupBy } from "@ringwall/basics";
 import type { AlertEvent } from "@ringwall/wire";
 import { type Problem, withoutEffectsOfHold } from "./catalogue.ts";
 
@@ -65,7 +64,7 @@ export function alertSubjects(event: AlertEvent, all: readonly Problem[]): Map<s
     const describe = listsIds ? ({ text }: Problem) => text : withRemedy;
     return new Map(problems.map((each) => [each.alertId ?? each.subject, describe(each)]));
   }
-  const texts = [...groupBy(problems, ({ type }) => type)].flatMap(
+  const texts = [...Map.groupBy(problems, ({ type }) => type)].flatMap(
     ([{ summarize }, group]) => summarize?.(group.length) ?? group.map(({ text }) => text),
   );
   return new Map([[subject, texts.join("; ")]]);

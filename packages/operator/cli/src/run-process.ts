@@ -1,4 +1,3 @@
-import { setMaxListeners } from "node:events";
 import { commandsNamedIn } from "./command-list.ts";
 import { run } from "./run.ts";
 
@@ -12,8 +11,6 @@ export async function runProcess(): Promise<void> {
   // replaces this process, and would lose a signal that was handled here.
   await Promise.all(commandsNamedIn(argv).map(({ load }) => load()));
   const interruption = new AbortController();
-  // Every write in flight listens to this signal, and Node 20 warns about more than ten listeners.
-  setMaxListeners(0, interruption.signal);
   let interruptedAt = Number.POSITIVE_INFINITY;
   for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) {
     process.on(signal, () => {

@@ -1,5 +1,5 @@
 import { isLabelKey, isLabelValue } from "@ringwall/labels";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { convertLabels } from "./convert-labels.ts";
 import { toLabelKey, toLabelValue } from "./label-text.ts";
@@ -35,9 +35,9 @@ describe("label text", () => {
     expect(toLabelValue(`${long}1`)).not.toBe(toLabelValue(`${long}2`));
   });
 
-  it("makes a valid key and value of any text", () => {
+  it("makes a valid key and value of any text", async () => {
     const text = fc.oneof(fc.string({ size: "medium" }), fc.string({ unit: "binary" }));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.constantFrom("", "group/"), text, (prefix, rest) => {
         expect(isLabelValue(toLabelValue(prefix + rest))).toBe(true);
         expect(isLabelKey(toLabelKey(prefix + rest))).toBe(true);

@@ -1,4 +1,4 @@
-import { type FindingLine, groupBy } from "@ringwall/basics";
+import type { FindingLine } from "@ringwall/basics";
 import { isLabelValue } from "@ringwall/labels";
 import { errorAt, type HostEntries, type HostEntry, warningAt } from "./hosts.ts";
 import { isPlaceholder, normalizeText, toLabelKey, toLabelValue } from "./label-text.ts";
@@ -79,7 +79,7 @@ class Converter {
     });
     // Ansible tells groups apart by their case, so only values are compared without it.
     const folded = ({ result }: Use) => (this.#key === "" ? result : result.toLowerCase());
-    for (const similar of groupBy(meaningful, folded).values()) {
+    for (const similar of Map.groupBy(meaningful, folded).values()) {
       const usual = similar.reduce((a, b) => (b.hosts.length > a.hosts.length ? b : a));
       for (const use of similar) {
         const { text, result, hosts } = use;

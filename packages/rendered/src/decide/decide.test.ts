@@ -8,7 +8,7 @@ import {
   RuleTier,
   WorkloadPolicySchema,
 } from "@ringwall/wire";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { canonical, withVersion } from "../canonical.ts";
 import {
@@ -77,8 +77,8 @@ function naive(all: readonly Rule[], packet: Traffic, peer: bigint) {
 }
 
 describe("decide", () => {
-  it("agrees with a naive evaluator for every peer, and ignores peers outside the given set", () => {
-    fc.assert(
+  it("agrees with a naive evaluator for every peer, and ignores peers outside the given set", async () => {
+    await fc.assert(
       fc.property(rules, traffic, fc.bigInt(0n, 63n), (all, packet, peers) => {
         const { allowed, byDefault, steps } = decide(all, packet, peers, (rule) => rule.peers);
         expect((allowed | byDefault) & ~peers).toBe(0n);
@@ -97,8 +97,8 @@ describe("decide", () => {
     );
   });
 
-  it("decides any traffic like the representative of its protocol and port class", () => {
-    fc.assert(
+  it("decides any traffic like the representative of its protocol and port class", async () => {
+    await fc.assert(
       fc.property(rules, traffic, (all, packet) => {
         const isListed = distinctProtocols(all).includes(packet.protocol);
         const protocol = isListed ? packet.protocol : Protocol.ANY;

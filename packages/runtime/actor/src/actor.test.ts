@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import {
   Actor,
@@ -183,8 +183,8 @@ describe("Actor", () => {
     expect(seen).toHaveLength(1);
   });
 
-  it("delivers messages in order however deliveries and steps interleave", () => {
-    fc.assert(
+  it("delivers messages in order however deliveries and steps interleave", async () => {
+    await fc.assert(
       fc.property(fc.array(fc.integer({ min: 0, max: 3000 }), { maxLength: 20 }), (bursts) => {
         const { actor, seen } = fixture(() => []);
         let sent = 0;

@@ -1,4 +1,3 @@
-import { deferred } from "@ringwall/basics";
 import { Actor } from "./actor.ts";
 import type { Clock } from "./clock.ts";
 import type { Driver } from "./driver.ts";
@@ -40,7 +39,7 @@ export function runActor(
 ): RunningActor {
   let scheduled = false;
   let stopping: Promise<boolean> | undefined;
-  const ended = deferred<void>();
+  const ended = Promise.withResolvers<void>();
   ended.promise.catch(() => undefined);
   const schedule = () => {
     if (!scheduled) {

@@ -1,11 +1,11 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { StallTracker } from "./stall-tracker.ts";
 
 describe("StallTracker", () => {
-  it("extends a timeout exactly as long as each gap between ticks counts for at most 1.25 s", () => {
+  it("extends a timeout exactly as long as each gap between ticks counts for at most 1.25 s", async () => {
     const gaps = fc.array(fc.nat(8000), { maxLength: 30 });
-    fc.assert(
+    await fc.assert(
       fc.property(gaps, gaps, fc.nat(10_000), (before, after, timeoutMs) => {
         const stalls = new StallTracker(1000);
         let nowMs = 0;

@@ -1,12 +1,12 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { delayToTick } from "./tick.ts";
 
 const now = fc.double({ min: 0, max: 1e9, noNaN: true });
 
 describe("delayToTick", () => {
-  it("never exceeds the period, and is never zero", () => {
-    fc.assert(
+  it("never exceeds the period, and is never zero", async () => {
+    await fc.assert(
       fc.property(fc.constantFrom(1, 50, 300, 500, 1000, 1500, 2000, 60_000), now, (period, at) => {
         expect(delayToTick(period, at)).toBeLessThanOrEqual(period);
         expect(delayToTick(period, at)).toBeGreaterThan(0);

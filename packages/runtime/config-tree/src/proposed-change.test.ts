@@ -2,7 +2,7 @@ import { ApiFailure } from "@ringwall/bus";
 import { compareBytes } from "@ringwall/byte-order";
 import { type FileEntry, keyOf, LiveTree, merge, type TreeChange } from "@ringwall/streams";
 import { Layer } from "@ringwall/wire";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { pathProblem } from "./file-path.ts";
 import { validateProposedChange } from "./proposed-change.ts";
@@ -40,8 +40,8 @@ const change = fc
   });
 
 describe("compareBytes", () => {
-  it("orders strings by their UTF-8 bytes", () => {
-    fc.assert(
+  it("orders strings by their UTF-8 bytes", async () => {
+    await fc.assert(
       fc.property(fc.string({ unit: "binary" }), fc.string({ unit: "binary" }), (a, b) => {
         const bytes = Buffer.compare(Buffer.from(a), Buffer.from(b));
         expect(Math.sign(compareBytes(a, b))).toBe(bytes);
@@ -51,8 +51,8 @@ describe("compareBytes", () => {
 });
 
 describe("LiveTree", () => {
-  it("yields the same order whether it is sorted after each change or only at the end", () => {
-    fc.assert(
+  it("yields the same order whether it is sorted after each change or only at the end", async () => {
+    await fc.assert(
       fc.property(fc.array(change, { maxLength: 6 }), (changes) => {
         const late = new LiveTree();
         const kept = new LiveTree();

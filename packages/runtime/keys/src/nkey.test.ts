@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { isPublicKey, isSignedBy, type KeyKind, KeyPair } from "./index.ts";
 
@@ -37,8 +37,8 @@ describe("a key pair", () => {
     }
   });
 
-  it("rejects arbitrary keys and signatures without throwing", () => {
-    fc.assert(
+  it("rejects arbitrary keys and signatures without throwing", async () => {
+    await fc.assert(
       fc.property(fc.string(), fc.uint8Array(), (text, signature) => {
         expect(isSignedBy(text, bytes, signature)).toBe(false);
         expect(isPublicKey("user", text)).toBe(false);

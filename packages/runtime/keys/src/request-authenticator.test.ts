@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { beforeAll, describe, expect, it } from "vitest";
 import {
   accountToken,
@@ -39,7 +39,7 @@ describe("the sender of a request", () => {
     });
   });
 
-  it("is refused for any malformed or altered header", () => {
+  it("is refused for any malformed or altered header", async () => {
     const header = signRequest(ann, REQUEST);
     const text = fc.oneof(
       fc.string(),
@@ -50,7 +50,7 @@ describe("the sender of a request", () => {
         .filter(({ at, by }) => header[at] !== by && at < header.length - 1)
         .map(({ at, by }) => header.slice(0, at) + by + header.slice(at + 1)),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(text, (each) => {
         expect(senders.authenticate(each, REQUEST).refused).toBeDefined();
       }),

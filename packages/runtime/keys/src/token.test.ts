@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { formatCredentials } from "./credentials.ts";
 import { createUser, formatJoinToken, KeyPair, parseCredentials, parseJoinToken } from "./index.ts";
@@ -22,14 +22,14 @@ describe("a token", () => {
     expect(() => readToken(`${header}.${changed}.${signature}`, NOW)).toThrow("not signed");
   });
 
-  it("is refused with a KeysError for any malformed text", () => {
+  it("is refused with a KeysError for any malformed text", async () => {
     const text = fc.oneof(
       fc.string(),
       fc
         .array(fc.json(), { minLength: 3, maxLength: 3 })
         .map((each) => each.map((part) => Buffer.from(part).toString("base64url")).join(".")),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(text, (each) => {
         expect(() => readToken(each, NOW)).toThrow(expect.objectContaining({ name: "KeysError" }));
       }),

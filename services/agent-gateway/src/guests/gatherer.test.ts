@@ -1,5 +1,4 @@
 import { create } from "@bufbuild/protobuf";
-import { groupBy } from "@ringwall/basics";
 import { canonical, SCHEMA_LEVEL, withQuarantineRole } from "@ringwall/rendered";
 import { partitionOf } from "@ringwall/streams";
 import {
@@ -131,7 +130,7 @@ describe("a commit that slow services deliver", () => {
     }
     scene.clear();
     addCommit(scene);
-    const batches = groupBy(guests, partitionOf).values();
+    const batches = Map.groupBy(guests, partitionOf).values();
     for (const [at, members] of [...batches].entries()) {
       scene.render(B, members, scene.revision, guests);
       scene.bench.wait(at % 30 === 0 ? 1500 : 50);

@@ -1,4 +1,3 @@
-import { groupBy } from "@ringwall/basics";
 import {
   AckStatus,
   AgentState,
@@ -193,7 +192,7 @@ export class GuestAcks {
   #noteDrops(hosted: HostedGuests, ack: GuestAck): void {
     const { members, unassigned, drops: before } = hosted;
     if (before.size + ack.sourceDrops.length === 0) return;
-    const byGuest = groupBy(ack.sourceDrops, ({ workload }) =>
+    const byGuest = Map.groupBy(ack.sourceDrops, ({ workload }) =>
       members.has(workload) || unassigned.has(workload) ? workload : "",
     );
     hosted.drops = new Map([...byGuest].map(([id, all]) => [id, all.slice(0, DROPS_PER_GUEST)]));

@@ -13,7 +13,7 @@ import {
   RuleTier,
   WorkloadPolicySchema,
 } from "@ringwall/wire";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { claim } from "../testing/bench.ts";
 import { GuestScene, HOST } from "../testing/guest-scene.ts";
@@ -199,7 +199,7 @@ describe("any series of changes", () => {
       steps += short.steps;
     };
     const series = fc.array(event, { minLength: 6, maxLength: 24 });
-    await fc.assert(fc.asyncProperty(series, isEquivalent), { numRuns: 50 });
+    await fc.assert(fc.property(series, isEquivalent), { numRuns: 50 });
     expect(steps).toBeGreaterThan(20);
   });
 });

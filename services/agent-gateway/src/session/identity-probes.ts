@@ -147,7 +147,7 @@ export class IdentityProbes {
 
   *#expire(session: Session): Task<void> {
     const { moment } = this.#deps.context;
-    for (let leftMs = REPORTED_MS; leftMs > 0; ) {
+    for (let leftMs = REPORTED_MS; leftMs > 0;) {
       yield* pause(Math.ceil(leftMs));
       leftMs = (this.#refusedMs.get(session) ?? 0) + REPORTED_MS - moment().monotonicMs;
     }

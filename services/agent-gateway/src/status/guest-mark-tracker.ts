@@ -1,4 +1,3 @@
-import { groupBy } from "@ringwall/basics";
 import { encodeTickets, isLaterCommit, type RecordPosition } from "@ringwall/streams";
 import { AgentState, EnforcementMode, type GuestMark, type Inputs } from "@ringwall/wire";
 import { encodeFingerprints } from "../content/wide-list.ts";
@@ -194,7 +193,7 @@ export class GuestMarkTracker implements Listing {
     const covered = all.filter((each) => (this.#behind.get(each)?.sequence ?? Infinity) > sequence);
     const times = [...new Set(covered.map(({ sync }) => sync.ackedUnixMs))].sort((a, b) => b - a);
     const oldest = times[TIMES_KEPT - 1] ?? 0;
-    const groups = groupBy(covered, ({ sync }) =>
+    const groups = Map.groupBy(covered, ({ sync }) =>
       sync.ackedUnixMs < oldest ? 0 : sync.ackedUnixMs,
     );
     const wideSets = encodeFingerprints(covered.map(({ placement }) => placement.setsOnHost));

@@ -148,7 +148,7 @@ export class ClusterScene {
 
   /** Lets time pass, and calls `each` before every tick. */
   run(ms: number, each?: () => void): void {
-    for (const untilMs = this.nowMs + ms; this.nowMs < untilMs; ) {
+    for (const untilMs = this.nowMs + ms; this.nowMs < untilMs;) {
       each?.();
       this.nowMs += TICK_MS;
       this.#scene.bench.wait(TICK_MS);

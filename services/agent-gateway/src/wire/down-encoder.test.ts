@@ -11,7 +11,7 @@ import {
   ResolvedRuleSchema,
   WorkloadPolicySchema,
 } from "@ringwall/wire";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { type DownFrame, encodeDown, encodeVarintFields } from "./down-encoder.ts";
 
@@ -64,8 +64,8 @@ function plain({ inputs, ...frame }: Frame, body: Down["body"]): Down {
 const rule = create(ResolvedRuleSchema, { ruleId: "a/tcp", protocol: Protocol.TCP });
 
 describe("encodeDown", () => {
-  it("encodes a delta to the same bytes as the protobuf runtime", () => {
-    fc.assert(
+  it("encodes a delta to the same bytes as the protobuf runtime", async () => {
+    await fc.assert(
       fc.property(
         frames,
         number,
@@ -89,8 +89,8 @@ describe("encodeDown", () => {
     );
   });
 
-  it("encodes a snapshot to the same bytes as the protobuf runtime", () => {
-    fc.assert(
+  it("encodes a snapshot to the same bytes as the protobuf runtime", async () => {
+    await fc.assert(
       fc.property(frames, number, (frame, version) => {
         const body = { mode: EnforcementMode.ENFORCED, inboundRules: [rule] };
         const shared = toBinary(WorkloadPolicySchema, create(WorkloadPolicySchema, body));

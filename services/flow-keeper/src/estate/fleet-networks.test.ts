@@ -1,5 +1,5 @@
 import { containsCidr } from "@ringwall/policy";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { FleetNetworks, MAX_FLEET_NETWORKS, publicPrefixesOf } from "./fleet-networks.ts";
 
@@ -50,8 +50,8 @@ it("widens too many prefixes, but never beyond those by which hosts aggregate", 
   expect(scattered.cidrs.every((cidr) => cidr.endsWith("/24"))).toBe(true);
 });
 
-it("covers each host once, and no other address", () => {
-  fc.assert(
+it("covers each host once, and no other address", async () => {
+  await fc.assert(
     fc.property(fc.array(fc.nat(31)), (numbers) => {
       const { cidrs } = fleetOf(numbers.map((at) => host([`203.0.113.${at}`]))).list;
       for (let at = 0; at <= 32; at += 1) {

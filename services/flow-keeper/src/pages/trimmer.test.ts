@@ -5,7 +5,7 @@ import { serviceContext } from "@ringwall/bus";
 import { FLOW_DAYS, partitionOf, purgeHeaders } from "@ringwall/streams";
 import { SimBus } from "@ringwall/testkit";
 import { FlowRecordSchema, WorkloadRecordSchema } from "@ringwall/wire";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it, vi } from "vitest";
 import { RegistryView } from "../estate/registry-view.ts";
 import { DEFAULT_OPTIONS } from "../options.ts";
@@ -78,7 +78,7 @@ it.each([20, 200])("looks at one page in an idle minute with %i guests", (guests
   expect(reads.filter((spies) => spies.some(({ mock }) => mock.calls.length > 0))).toHaveLength(1);
 });
 
-it("keeps the pages that a pass over all pages in every minute would keep", () => {
+it("keeps the pages that a pass over all pages in every minute would keep", async () => {
   const id = fc.constantFrom("a", "b", "c");
   const age = fc.constantFrom(0, 1, FLOW_DAYS, FLOW_DAYS + 1);
   const event = fc.oneof(
@@ -109,5 +109,5 @@ it("keeps the pages that a pass over all pages in every minute would keep", () =
       expect(log.formerGuestPages(() => false).map(([, page]) => page)).toMatchObject(pages);
     }
   });
-  fc.assert(property);
+  await fc.assert(property);
 });

@@ -1,7 +1,7 @@
 import type { StoredRecord } from "@ringwall/actor";
 import { ALL_PARTITIONS, names } from "@ringwall/streams";
 import { NodeRole, Presence, WorkloadSource } from "@ringwall/wire";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { Registry } from "../registry/registry.ts";
 import { refused } from "../reports/report.ts";
@@ -87,7 +87,7 @@ it("sweeps a large fleet in steps after a takeover, and runs one sweep at a time
   expect(rig.reconciler.sweep().next().done).toBe(false);
 });
 
-it("queues every write that a check of all workloads would", () => {
+it("queues every write that a check of all workloads would", async () => {
   const host = fc.constantFrom("host-1", "host-2");
   const guest = fc.constantFrom("guest-1", "guest-2", "guest-3");
   const common = {
@@ -122,5 +122,5 @@ it("queues every write that a check of all workloads would", () => {
       expect(rig.overlooked()).toEqual([]);
     }
   });
-  fc.assert(property, { numRuns: 500 });
+  await fc.assert(property, { numRuns: 500 });
 });

@@ -1,7 +1,7 @@
 import { KubernetesModel, kubernetesReports } from "@ringwall/kubernetes";
 import { type NatsServer, startNats } from "@ringwall/testkit";
 import type { ReportWorkloadRequest, WorkloadRecord } from "@ringwall/wire";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import {
   type ExpectedWorkload,
@@ -69,12 +69,12 @@ describe("a Kubernetes fleet", () => {
     await service.stop();
   });
 
-  it("reaches the same state after a rolling restart when events are shuffled and duplicated", () => {
+  it("reaches the same state after a rolling restart when events are shuffled and duplicated", async () => {
     const events = rollingRestart(6);
     const wanted = told(events);
     expect([...wanted.keys()]).toEqual([0, 1, 2, 3, 4, 5].map((each) => `shop_web-new-${each}`));
     const shuffled = fc.shuffledSubarray([...events, ...events], { minLength: events.length * 2 });
-    fc.assert(
+    await fc.assert(
       fc.property(shuffled, (played) => {
         expect(told(played)).toEqual(wanted);
       }),

@@ -1,5 +1,4 @@
 import { KubeConfig } from "@kubernetes/client-node";
-import { deferred } from "@ringwall/basics";
 import { type Api, api, recordStore } from "@ringwall/bus";
 import { kubernetesReports } from "@ringwall/kubernetes";
 import { ClusterServer, eventually, type NatsServer, startNats } from "@ringwall/testkit";
@@ -125,7 +124,7 @@ describe("the Kubernetes adapter", () => {
     onFollowing = (isFollowing) => samples.push(isFollowing);
     const adapterApi = await startAdapter();
     const call = adapterApi.call.bind(adapterApi);
-    const released = deferred<void>();
+    const released = Promise.withResolvers<void>();
     vi.spyOn(adapterApi, "call").mockImplementation(async (...args) => {
       if (args[0] === "workload.report") await released.promise;
       return call(...args);

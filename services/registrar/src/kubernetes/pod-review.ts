@@ -1,6 +1,5 @@
 import { create, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
 import type { KubeConfig, V1TokenReviewStatus } from "@kubernetes/client-node";
-import { deferred } from "@ringwall/basics";
 import { type Bus, respondToInbox } from "@ringwall/bus";
 import { nodeReport } from "@ringwall/kubernetes";
 import { ReviewPodRequestSchema, ReviewPodResponseSchema, readMessage } from "@ringwall/wire";
@@ -108,7 +107,7 @@ function denied(message: string) {
 
 /** Adds a timeout, because the Kubernetes client has none. */
 async function withTimeout<Value>(asked: Promise<Value>): Promise<Value> {
-  const late = deferred<never>();
+  const late = Promise.withResolvers<never>();
   const timer = setTimeout(
     () => late.reject(new Error("the Kubernetes API gave no answer in time")),
     TIMEOUT_MS,

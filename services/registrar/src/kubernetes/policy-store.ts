@@ -108,7 +108,7 @@ export class PolicyStore {
   }
 
   async #append(records: readonly BatchedRecord[]): Promise<void> {
-    for (let done = 0; done < records.length; ) {
+    for (let done = 0; done < records.length;) {
       const before = firstBatch(records.slice(done, done + this.#batchRecords));
       const last = before.pop();
       if (last === undefined) return;

@@ -1,7 +1,6 @@
 import { setImmediate } from "node:timers/promises";
 import { create } from "@bufbuild/protobuf";
 import { EffectFailed } from "@ringwall/actor";
-import { deferred } from "@ringwall/basics";
 import type { RecordStore } from "@ringwall/bus";
 import type { Budgets, KubernetesModel } from "@ringwall/kubernetes";
 import {
@@ -96,7 +95,7 @@ export class PolicySync {
   #store: PolicyStore | undefined;
   /** Monotonic time since which reports have been waiting for policies that cannot be read. */
   #waitingSinceMs: number | undefined;
-  #woken = deferred<void>();
+  #woken = Promise.withResolvers<void>();
   #isDue = true;
   /** When the first change was noted for the next round, and for the one that is running. */
   #dueSinceMs = { next: 0, running: Number.POSITIVE_INFINITY };
@@ -224,7 +223,7 @@ export class PolicySync {
 
   async #waitForChange(): Promise<void> {
     if (this.#isDue || this.#signal.aborted) return;
-    this.#woken = deferred<void>();
+    this.#woken = Promise.withResolvers<void>();
     const timer = setTimeout(this.#woken.resolve, POLL_INTERVAL_MS);
     await this.#woken.promise;
     clearTimeout(timer);
@@ -371,7 +370,7 @@ export class PolicySync {
 
   /** A rollout gives a backend its weight right after its pods. In the reverse order, that share would be refused. */
   async #waitForPods(): Promise<void> {
-    const timeout = deferred<void>();
+    const timeout = Promise.withResolvers<void>();
     const timer = setTimeout(timeout.resolve, this.#deps.routeWaitMs ?? ROUTE_WAIT_MS);
     await Promise.race([this.#pods.writer.idle(), timeout.promise]);
     clearTimeout(timer);

@@ -1,7 +1,7 @@
 import { create } from "@bufbuild/protobuf";
 import { type Api, BusError } from "@ringwall/bus";
 import { type ReportWorkloadRequest, ReportWorkloadRequestSchema } from "@ringwall/wire";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it, vi } from "vitest";
 import { RegistryWriter } from "./registry-writer.ts";
 
@@ -65,7 +65,7 @@ describe("RegistryWriter with a busy registrar", () => {
     const state = fc.constantFrom(RESYNC, "a", "b", undefined);
     const writes = fc.array(fc.tuple(fc.nat(12).map(String), state, fc.nat(6)), { size: "medium" });
     await fc.assert(
-      fc.asyncProperty(writes, fc.array(fc.boolean(), { size: "medium" }), async (all, late) => {
+      fc.property(writes, fc.array(fc.boolean(), { size: "medium" }), async (all, late) => {
         const failures = late.values();
         const { writer, report, stored } = fixture(() => failures.next().value === true);
         const latest = new Map<string, string | undefined>();

@@ -1,5 +1,4 @@
 import { create } from "@bufbuild/protobuf";
-import { type Deferred, deferred } from "@ringwall/basics";
 import { type Api, BusError } from "@ringwall/bus";
 import {
   type ApiError,
@@ -61,7 +60,7 @@ export class RegistryWriter {
   #batchLimit = MAX_BATCH_REPORTS;
   #failures = 0;
   #running = 0;
-  #idle: Deferred<void> | undefined;
+  #idle: PromiseWithResolvers<void> | undefined;
 
   constructor(
     api: Pick<Api, "call">,
@@ -88,7 +87,7 @@ export class RegistryWriter {
   /** Resolves once every write has been answered, or the signal has aborted. */
   async idle(): Promise<void> {
     if (this.isIdle) return;
-    this.#idle ??= deferred<void>();
+    this.#idle ??= Promise.withResolvers<void>();
     await this.#idle.promise;
   }
 

@@ -1,5 +1,4 @@
 import { KubeConfig } from "@kubernetes/client-node";
-import { deferred } from "@ringwall/basics";
 import { api, recordStore } from "@ringwall/bus";
 import { CONTROLLER_NAME } from "@ringwall/kubernetes/routes";
 import { readFollowedRoutes } from "@ringwall/policy";
@@ -312,7 +311,7 @@ it("stores a new weight only after the pods that came before it", async () => {
   const { server, until, apply } = await start();
   server.put(route("pay", 1));
   await until(({ weights }) => weights === "pay 1");
-  const stored = deferred<void>();
+  const stored = Promise.withResolvers<void>();
   const spies = [
     vi.spyOn(RegistryWriter.prototype, "isIdle", "get").mockReturnValue(false),
     vi.spyOn(RegistryWriter.prototype, "idle").mockReturnValue(stored.promise),

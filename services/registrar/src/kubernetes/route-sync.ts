@@ -1,7 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
 import { create } from "@bufbuild/protobuf";
 import { PodVerdicts } from "@ringwall/analysis";
-import { groupBy } from "@ringwall/basics";
 import { asObject, type Pod } from "@ringwall/kubernetes";
 import { DEFAULT_ALLOW } from "@ringwall/kubernetes/policies";
 import {
@@ -263,7 +262,7 @@ function textOf({ route, message }: RouteProblem): string {
 }
 
 function routeEvents(problems: readonly RouteProblem[]): WantedEvent[] {
-  return [...groupBy(problems, ({ route }) => route.namespace).values()]
+  return [...Map.groupBy(problems, ({ route }) => route.namespace).values()]
     .flatMap((own) => own.slice(0, EVENTS_PER_NAMESPACE))
     .map(({ route: { kind, namespace, name, uid, title }, reason, message }) => ({
       object: { kind, namespace, name, uid },

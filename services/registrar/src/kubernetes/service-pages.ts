@@ -1,5 +1,4 @@
 import { hash } from "node:crypto";
-import { groupBy } from "@ringwall/basics";
 import { type ClusterServiceSpec, type StoredRuleset, storedServices } from "@ringwall/policy";
 import { memoize } from "@ringwall/wire";
 
@@ -28,7 +27,7 @@ const placeOf = memoize((service: ClusterServiceSpec) => {
 export const servicePages = memoize(
   (services: readonly ClusterServiceSpec[]): readonly StoredRuleset[] => {
     const sorted = services.toSorted((a, b) => (a.name < b.name ? -1 : 1));
-    return Array.from(groupBy(sorted, (service) => placeOf(service).page).values(), (own) => {
+    return Array.from(Map.groupBy(sorted, (service) => placeOf(service).page).values(), (own) => {
       const kept = smallest(own, "characters", PAGE_CHARACTERS);
       const whole = new Set(smallest(kept, "sliceCharacters", SLICE_CHARACTERS));
       return storedServices(kept.map((each) => (whole.has(each) ? each : placeOf(each).bare)));

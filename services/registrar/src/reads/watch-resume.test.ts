@@ -1,5 +1,5 @@
 import type { StoredRecord } from "@ringwall/actor";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { Registry } from "../registry/registry.ts";
 import { storedRecord, storedRemoval } from "../testing/stored.ts";
@@ -104,9 +104,9 @@ const ROUND = fc.record({
   filter: fc.constantFrom(...FILTERS),
 });
 
-function churn(seesFilters: boolean, runs: number): void {
+async function churn(seesFilters: boolean, runs: number): Promise<void> {
   const rounds = fc.array(ROUND, { minLength: 50, maxLength: 100, size: "max" });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.constantFrom(...FILTERS), rounds, (first, all) => {
       const run = new Churn(first);
       for (const { changes, frames, killed, instance, lag, filter } of all) {

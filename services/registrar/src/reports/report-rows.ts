@@ -1,5 +1,4 @@
 import { create } from "@bufbuild/protobuf";
-import { groupBy } from "@ringwall/basics";
 import {
   checkRow,
   EndpointError,
@@ -52,7 +51,7 @@ type DeclaredRow = Pick<ServiceAnnotations, "service" | "annotations">;
 
 /** Returns the service and annotations of each row that a report declares, ordered by service. */
 function declaredRows(request: ReportWorkloadRequest): DeclaredRow[] {
-  const own = groupBy(request.serviceAnnotations, ({ service }) => service);
+  const own = Map.groupBy(request.serviceAnnotations, ({ service }) => service);
   return [...new Set(request.services)]
     .sort()
     .flatMap<DeclaredRow>(

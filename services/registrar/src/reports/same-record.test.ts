@@ -1,7 +1,7 @@
 import { create, equals, fromBinary, ScalarType } from "@bufbuild/protobuf";
 import { BinaryWriter, WireType } from "@bufbuild/protobuf/wire";
 import { WorkloadRecordSchema } from "@ringwall/wire";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { sameRecord } from "./same-record.ts";
 
@@ -21,9 +21,9 @@ const fields = {
   timeUnixMs: fc.bigInt(0n, 9n),
 };
 
-it("sameRecord agrees with protobuf equality, apart from the timestamp", () => {
+it("sameRecord agrees with protobuf equality, apart from the timestamp", async () => {
   const edit = fc.oneof(...Object.entries(fields).map(([key, each]) => fc.record({ [key]: each })));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.record(fields), edit, fc.boolean(), (init, change, hasUnknown) => {
       const a = create(WorkloadRecordSchema, init);
       const b = create(WorkloadRecordSchema, structuredClone({ ...init, ...change }));

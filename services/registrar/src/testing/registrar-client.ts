@@ -1,4 +1,3 @@
-import { deferred } from "@ringwall/basics";
 import { api, BusError, type RunningService, serviceOptions, startService } from "@ringwall/bus";
 import { partitionOf } from "@ringwall/streams";
 import { eventually, type NatsServer } from "@ringwall/testkit";
@@ -25,7 +24,7 @@ export async function startRegistrar(
   prefix: string,
   options: RegistrarOptions = {},
 ): Promise<RunningRegistrar> {
-  const created = deferred<LocalRegistry>();
+  const created = Promise.withResolvers<LocalRegistry>();
   const service = await startService({
     createsStreams: true,
     service: "registrar",

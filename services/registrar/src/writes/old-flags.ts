@@ -2,7 +2,6 @@
  * Reads `enforced_removed` in an OWNER key without `enforced_removed_kinds`. From 0.4.0 to 0.8.0, the
  * list had a section for each kind. Ids after the last section, and all ids before 0.4.0, have no kind.
  */
-import { groupBy } from "@ringwall/basics";
 import { RemovedKind } from "@ringwall/wire";
 import { GENERATED, podKind, RANDOM } from "./removed-kinds.ts";
 
@@ -44,7 +43,7 @@ function inferKinds(
   ids: readonly string[],
   hasPods: (namespace: string) => boolean,
 ): [id: string, kind: RemovedKind][] {
-  const series = groupBy(ids, (id) => POD_ID.exec(id)?.[0] ?? "");
+  const series = Map.groupBy(ids, (id) => POD_ID.exec(id)?.[0] ?? "");
   return ids.map((id) => {
     const [stem = "", namespace] = POD_ID.exec(id) ?? [];
     if (namespace === undefined) return [id, RemovedKind.HOST];

@@ -7,7 +7,7 @@ import {
   ReportWorkloadRequestSchema,
   WorkloadSource,
 } from "@ringwall/wire";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { MemoryStream } from "../testing/memory-stream.ts";
 import { takeEffects } from "../testing/test-context.ts";
@@ -446,13 +446,13 @@ describe("the partition writer", () => {
     expect(one.registry.get(A)?.record.presence).toBe(Presence.STALE);
   });
 
-  it("loses no acknowledged write when two instances both believe they own the partition", () => {
+  it("loses no acknowledged write when two instances both believe they own the partition", async () => {
     const action = fc.record({
       who: fc.constantFrom(0, 1),
       what: fc.constantFrom("report", "deregister", "perform", "fold", "regain"),
       id: fc.constantFrom(A, B, C),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(action, { maxLength: 200 }), (actions) => {
         const stream = new MemoryStream();
         const both = [instance(stream, "one"), instance(stream, "two")];

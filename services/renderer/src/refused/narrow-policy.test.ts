@@ -17,7 +17,7 @@ import {
   type WorkloadPolicy,
   WorkloadPolicySchema,
 } from "@ringwall/wire";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { narrowPolicy } from "./narrow-policy.ts";
 
@@ -213,10 +213,10 @@ describe("narrowPolicy with ordered rules", () => {
     expect(narrowed.inboundRules.length + narrowed.orderedRules.length).toBe(LIMITS.rulesPerPolicy);
   });
 
-  it("never allows a connection that the last policy denies", () => {
+  it("never allows a connection that the last policy denies", async () => {
     const peers = ["10.0.0.1", "10.0.0.2", "10.9.0.1", "192.0.2.1", "fd00::1", "fd00:9::1"];
     // The same rule ids with other actions, orders and peers, or the last rulesets plus new ones.
-    fc.assert(
+    await fc.assert(
       fc.property(
         orderedConfigurations,
         orderedConfigurations,

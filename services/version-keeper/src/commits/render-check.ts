@@ -1,5 +1,5 @@
 import { attempt, EffectFailed, type Task, yieldToMailbox } from "@ringwall/actor";
-import { abbreviateList, groupBy } from "@ringwall/basics";
+import { abbreviateList } from "@ringwall/basics";
 import { compareBytes } from "@ringwall/byte-order";
 import { Engine, type Refusal, refusalText } from "@ringwall/engine";
 import {
@@ -83,7 +83,7 @@ export class RenderCheck {
     const records = yield* this.#fleet.workloads();
     const previous = yield* this.#render(yield* this.#fleet.merge(current), records);
     const refusals = [...(yield* this.#render(after, records))];
-    const groups = groupBy(
+    const groups = Map.groupBy(
       refusals,
       ([id, refusal]) => `${isWorse(refusal, previous.get(id))} ${refusalText(refusal)}`,
     );

@@ -209,7 +209,7 @@ export class Rig {
 
   /** Appends filler records to REGISTRY until it reaches `sequence`. */
   async registryTo(sequence: number): Promise<void> {
-    for (let last = 0; last < sequence; ) {
+    for (let last = 0; last < sequence;) {
       const subject = this.bus.names.registryWorkload(0, `filler-${last}`);
       const answer = await this.bus.nc.request(subject, new Uint8Array(1), { timeout: 5_000 });
       last = answer.json<{ seq: number }>().seq;

@@ -17,7 +17,7 @@ import {
   RenderBatchSchema,
   VersionRecordSchema,
 } from "@ringwall/wire";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { advancesOf } from "./advance.ts";
 import { KeeperPartition } from "./keeper-partition.ts";
@@ -191,12 +191,12 @@ describe("advancesOf", () => {
     expect(log.heads.size).toBe(workloads.length);
   });
 
-  it("raises a version by exactly one per body change, for any sequence of changes", () => {
+  it("raises a version by exactly one per body change, for any sequence of changes", async () => {
     const change = fc.record({
       workload: fc.constantFrom("a", "b", "c"),
       digest: fc.constantFrom(A, B, ""),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(change, { maxLength: 30 }), (changes) => {
         const log = logWith({});
         const last = new Map<string, string>();

@@ -1,5 +1,5 @@
 import type { Context, FollowCallbacks, FollowOptions, StoredRecord } from "@ringwall/actor";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { RenderedReader } from "./rendered-reader.ts";
 
@@ -43,13 +43,13 @@ class Stream {
   }
 }
 
-it("delivers each record once and in order, however its consumers interleave, and ends with one", () => {
+it("delivers each record once and in order, however its consumers interleave, and ends with one", async () => {
   const move = fc.tuple(
     fc.constantFrom("append", "reopen", "step", "step", "step"),
     fc.constantFrom(...SUBJECTS),
     fc.nat(3),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(move, { size: "large" }), (moves) => {
       const stream = new Stream();
       const received: StoredRecord[] = [];

@@ -131,7 +131,7 @@ export class VersionOracle {
    */
   #upTo(last: StoredRecord): StoredRecord[] {
     const log: StoredRecord[] = [];
-    for (let record: StoredRecord | undefined = last; record !== undefined; ) {
+    for (let record: StoredRecord | undefined = last; record !== undefined;) {
       log.push(record);
       record = this.#before.get(record);
     }

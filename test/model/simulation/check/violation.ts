@@ -1,7 +1,6 @@
 /** The invariants of the design, by number. */
 export type InvariantId =
-  | `I${1 | 2 | 3 | 4 | 5 | 6 | 7 | 8 | 9 | 10 | 11 | 12 | 13 | 14}`
-  | "crash";
+  `I${1 | 2 | 3 | 4 | 5 | 6 | 7 | 8 | 9 | 10 | 11 | 12 | 13 | 14}` | "crash";
 
 /** Description of each invariant. */
 export const INVARIANTS: Readonly<Record<InvariantId, string>> = {

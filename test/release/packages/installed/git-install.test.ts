@@ -1,10 +1,10 @@
-// Installs from a git URL with plain npm on the oldest Node, into a project and globally.
+// Installs from a git URL with plain npm, into a project and globally.
 import assert from "node:assert/strict";
 import { mkdtempSync, readdirSync, symlinkSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { provideNatsServer } from "@ringwall/installation";
-import { beforeAll, describe, inject, it } from "vitest";
+import { beforeAll, describe, it } from "vitest";
 import { VERSION } from "../../../../scripts/versions.ts";
 import { ROOT } from "../../../support/plane/paths.ts";
 import { run } from "../run-program.ts";
@@ -12,7 +12,6 @@ import { defineFirstRunTests } from "./first-run.ts";
 import { User } from "./user.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "ringwall-git-"));
-const node = inject("nodes").oldest;
 const cache = join(folder, "cache");
 const prefix = join(folder, "global");
 const bin = join(prefix, "bin");
@@ -22,11 +21,11 @@ beforeAll(() => {
   url = commitWorkingTree(join(folder, "ringwall"));
 });
 
-const local = new User(join(folder, "project"), node, cache);
+const local = new User(join(folder, "project"), cache);
 
 it("npm install from a git URL adds only the command", () => {
   local.run(`npm install --no-audit --no-fund '${url}'`);
-  const version = `ringwall ${VERSION} (node ${run(node, ["--version"], folder).slice(1).trim()})`;
+  const version = `ringwall ${VERSION} (node ${process.versions.node})`;
   assert.equal(local.run("npx --no ringwall version").trim(), version);
   const installed = readdirSync(join(local.folder, "node_modules"));
   assert.deepEqual(
@@ -35,7 +34,7 @@ it("npm install from a git URL adds only the command", () => {
   );
 });
 
-const global = new User(join(folder, "empty"), node, cache, [bin]);
+const global = new User(join(folder, "empty"), cache, [bin]);
 
 it("npm install --global works from a git URL", () => {
   global.run(`npm install --global --prefix '${prefix}' --no-audit --no-fund '${url}'`);

@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import { createContext, runInContext } from "node:vm";
 import { build } from "esbuild";
-import { beforeAll, describe, inject, it } from "vitest";
+import { beforeAll, describe, it } from "vitest";
 import { libraryFolders } from "../../../../scripts/release/libraries.ts";
 import { VERSION } from "../../../../scripts/versions.ts";
 import { ROOT } from "../../../support/plane/paths.ts";
@@ -30,7 +30,6 @@ export const service: wire.ServiceKeyText | undefined = readRow("shop/web", {})?
 `;
 
 const folder = mkdtempSync(join(tmpdir(), "ringwall-libraries-"));
-const nodes = Object.values(inject("nodes"));
 const names = libraryFolders().map((each) => basename(each));
 
 for (const name of names) {
@@ -61,8 +60,7 @@ for (const name of names) {
         const imported = [...example.code.matchAll(/from "@ringwall\/([\w-]+)/g)];
         const others = imported.map(([, other = ""]) => other).filter((other) => other !== name);
         if (others.length > 0) install(project, others);
-        for (const node of nodes)
-          assert.deepEqual(runExample(example, project, node), example.prints);
+        assert.deepEqual(runExample(example, project), example.prints);
         writeFileSync(join(project, "example.js"), example.code);
         checkTypes(project, ["example.js"]);
         if (NODE_ONLY.has(name)) continue;
@@ -98,9 +96,7 @@ async function checkEntryPoints(name: string, project: string): Promise<void> {
     // Node sorts the keys of a module, but Vitest does not.
     const expected = Object.keys(await import(join(source, file))).sort();
     const code = `console.log(Object.keys(await import("${specifier}")).join("\\n"))`;
-    for (const node of nodes) {
-      assert.deepEqual(runExample({ name, code, prints: [] }, project, node), expected);
-    }
+    assert.deepEqual(runExample({ name, code, prints: [] }, project), expected);
     writeFileSync(join(project, "entry.ts"), `export { ${expected.join()} } from "${specifier}";`);
     checkTypes(project, ["entry.ts"]);
   }
@@ -140,9 +136,9 @@ function checkTypes(project: string, files: readonly string[]): void {
   const flags = ["--allowJs", "--checkJs", "--noEmit", "--strict", "--noImplicitAny", "false"];
   const target = [
     "--target",
-    "es2023",
+    "es2024",
     "--lib",
-    "es2023,dom",
+    "es2024,dom",
     "--types",
     "",
     "--skipDefaultLibCheck",

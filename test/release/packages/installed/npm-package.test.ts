@@ -1,6 +1,6 @@
 // Checks the npm package `ringwall` in an empty folder.
 import assert from "node:assert/strict";
-import { execFileSync, spawnSync } from "node:child_process";
+import { spawnSync } from "node:child_process";
 import {
   cpSync,
   existsSync,
@@ -11,8 +11,8 @@ import {
   writeFileSync,
 } from "node:fs";
 import { tmpdir } from "node:os";
-import { dirname, join } from "node:path";
-import { beforeAll, inject, it } from "vitest";
+import { join } from "node:path";
+import { beforeAll, it } from "vitest";
 import { FILES } from "../../../../scripts/bundle-console.ts";
 import { VERSION } from "../../../../scripts/versions.ts";
 import { ELF_MACHINES, readElfMachine } from "../elf.ts";
@@ -27,23 +27,13 @@ beforeAll(() => {
   run("tar", ["-xzf", COMMAND], project);
 });
 
-for (const [age, node] of Object.entries(inject("nodes"))) {
-  it(`the packed command runs on the ${age} Node`, { tags: "core" }, () => {
-    const version = run(node, ["--version"], project).trim();
-    const npx = ["--yes", "--package", COMMAND, "ringwall", "version"];
-    const path = `${dirname(node)}:${process.env.PATH}`;
-    const environment = { ...process.env, PATH: path };
-    const printed = execFileSync("npx", npx, {
-      cwd: project,
-      encoding: "utf8",
-      env: environment,
-    });
-    assert.equal(printed.trim(), `ringwall ${VERSION} (node ${version.slice(1)})`);
-  });
-}
+it("the packed command runs", { tags: "core" }, () => {
+  const printed = run("npx", ["--yes", "--package", COMMAND, "ringwall", "version"], project);
+  assert.equal(printed.trim(), `ringwall ${VERSION} (node ${process.versions.node})`);
+});
 
 it("the command prints one line on a Node that is too old", { tags: "core" }, () => {
-  const old = 'Object.defineProperty(process.versions, "node", { value: "16.20.2" });';
+  const old = 'Object.defineProperty(process.versions, "node", { value: "24.21.0" });';
   const start = ["--eval", `${old} require("./package/command.cjs")`, "--input-type=commonjs"];
   const { status, stderr } = spawnSync(process.execPath, start, {
     cwd: project,
@@ -51,7 +41,7 @@ it("the command prints one line on a Node that is too old", { tags: "core" }, ()
   });
   assert.deepEqual(
     [status, stderr],
-    [1, "ringwall needs Node 20.19 or newer; this is Node 16.20.2\n"],
+    [1, "ringwall needs Node 26 or newer; this is Node 24.21.0\n"],
   );
 });
 

@@ -1,5 +1,5 @@
 // Follows the READMEs of examples/agent and examples/client against `npm start`. Both programs run
-// outside the checkout, with the packed libraries, on the oldest supported Node.
+// outside the checkout, with the packed libraries.
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
@@ -7,7 +7,7 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSyn
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { eventually } from "@ringwall/testkit";
-import { afterAll, beforeAll, describe, inject, it } from "vitest";
+import { afterAll, beforeAll, describe, it } from "vitest";
 import { commandBlocks } from "../../../support/docs/commands.ts";
 import { ScratchCheckout } from "../../../system/operations/scratch-checkout.ts";
 import { RELEASE } from "../release.ts";
@@ -34,7 +34,7 @@ beforeAll(async () => {
   mkdirSync(join(checkout.root, "dist"));
   symlinkSync(RELEASE, join(checkout.root, "dist", "release"));
   writeFileSync(join(folder, "npx"), NPX, { mode: 0o755 });
-  user = new User(checkout.root, inject("nodes").oldest, folder, [folder]);
+  user = new User(checkout.root, folder, [folder]);
   Object.assign(user.environment, { npm_config_prefer_offline: "true", npm_config_audit: "false" });
   policyFile = join(checkout.root, "../my-agent/policy.json");
 });

@@ -1,9 +1,9 @@
-// Installs the npm package's tarball on the oldest Node, and runs the main job from it.
+// Installs the npm package's tarball, and runs the main job from it.
 import assert from "node:assert/strict";
 import { mkdtempSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { beforeAll, inject, it } from "vitest";
+import { beforeAll, it } from "vitest";
 import { VERSION } from "../../../../scripts/versions.ts";
 import { ROOT } from "../../../support/plane/paths.ts";
 import { RELEASE } from "../release.ts";
@@ -15,9 +15,8 @@ import { User } from "./user.ts";
 const END_TO_END = ["test/system/e2e/shop.test.ts", "test/system/e2e/serve.test.ts"];
 
 const folder = mkdtempSync(join(tmpdir(), "ringwall-tarball-"));
-const nodes = inject("nodes");
 // The cache starts empty, so `dev` provides nats-server itself unless one is on PATH.
-const user = new User(join(folder, "project"), nodes.oldest, join(folder, "cache"));
+const user = new User(join(folder, "project"), join(folder, "cache"));
 
 beforeAll(() => {
   user.run(`npm install --no-audit --no-fund '${join(RELEASE, `ringwall-${VERSION}.tgz`)}'`);
@@ -25,15 +24,13 @@ beforeAll(() => {
 
 defineFirstRunTests({ user, typed: "npx ringwall", file: user.localCommand });
 
-for (const [age, node] of Object.entries(nodes))
-  it(`the end-to-end tests pass on the ${age} Node`, () => runEndToEnd(node));
+it("the end-to-end tests pass", runEndToEnd);
 
-function runEndToEnd(node: string): void {
+function runEndToEnd(): void {
   const vitest = join(ROOT, "node_modules/vitest/vitest.mjs");
   const printed = run(process.execPath, [vitest, "run", "--no-color", ...END_TO_END], ROOT, {
     ...user.environment,
     RINGWALL_E2E_COMMAND: user.localCommand,
-    RINGWALL_E2E_NODE: node,
   });
   // Vitest also exits with 0 when one of the names matches no file.
   assert.match(printed, new RegExp(`Test Files +${END_TO_END.length} passed`));

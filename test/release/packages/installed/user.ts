@@ -15,13 +15,13 @@ export interface RunningDev extends AsyncDisposable {
   readonly hints: readonly string[];
 }
 
-/** A user's shell in an empty folder, with a chosen Node and nothing of the checkout. */
+/** A user's shell in an empty folder, with nothing of the checkout. */
 export class User {
   readonly folder: string;
   readonly environment: NodeJS.ProcessEnv;
 
   /** `cache` becomes XDG_CACHE_HOME. `programs` are more folders for PATH. */
-  constructor(folder: string, node: string, cache: string, programs: readonly string[] = []) {
+  constructor(folder: string, cache: string, programs: readonly string[] = []) {
     // Without this folder, npm would install into the nearest ancestor that has one.
     mkdirSync(join(folder, "node_modules"), { recursive: true });
     this.folder = folder;
@@ -33,7 +33,7 @@ export class User {
       .filter((each) => !each.includes("node_modules"));
     this.environment = {
       ...Object.fromEntries(inherited),
-      PATH: [...programs, dirname(node), ...system].join(delimiter),
+      PATH: [...programs, dirname(process.execPath), ...system].join(delimiter),
       XDG_CACHE_HOME: cache,
     };
   }

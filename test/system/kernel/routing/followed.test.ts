@@ -1,6 +1,5 @@
 /** Followed routes, from the renderer's engine through the agent's chains to real calls of pods. */
 
-import { groupBy } from "@ringwall/basics";
 import { Peer } from "@ringwall/devenv";
 import { renderPolicies } from "@ringwall/engine/testing";
 import {
@@ -176,7 +175,7 @@ kernelSuite("a followed route", () => {
       };
       const first = await ask();
       const counts = Object.fromEntries(
-        [...groupBy(first, String)].map(([name, all]) => [name, all.length]),
+        [...Map.groupBy(first, String)].map(([name, all]) => [name, all.length]),
       );
       expect(deviations(counts, { routed2: 0.5, bridged2: 0.25, far: 0.25 })).toEqual([]);
       for (let reset = 0; reset < 3; reset += 1) expect(await ask()).toEqual(first);

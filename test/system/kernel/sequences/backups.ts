@@ -54,7 +54,7 @@ export class Backups {
     if (sequence !== undefined)
       expect((await this.waiting())?.sequence, "the restored commit waits").toBe(sequence);
     // The control plane's own commits can change the count at any moment.
-    for (let commits = -1; ; ) {
+    for (let commits = -1; ;) {
       const history = await this.#plane.must(["history", "-n", "1000", "--json"]);
       const counted: number = JSON.parse(history).commits.length;
       const args = ["accept-state", `--expect-commits=${counted}`];

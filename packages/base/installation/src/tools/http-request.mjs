@@ -1,4 +1,4 @@
-// Makes one HTTP request, directly or through a proxy's tunnel. Node 20's fetch cannot use a proxy.
+// Makes one HTTP request, directly or through a proxy's tunnel. Node's fetch has one proxy setting for the whole process.
 // Plain JavaScript, because it runs before any dependency is installed.
 import { once } from "node:events";
 import http from "node:http";

@@ -2,7 +2,6 @@
 
 import { create } from "@bufbuild/protobuf";
 import { prefixMatcher } from "@ringwall/addresses";
-import { groupBy } from "@ringwall/basics";
 import type { GuestBinding } from "@ringwall/guest-tables";
 import { isInPool } from "@ringwall/guest-tables";
 import type { AdmittedProjects } from "@ringwall/rendered";
@@ -78,7 +77,7 @@ export function rememberGuests(
   const jobs = findUnreportedJobs(list, projects);
   const next = new Map(known);
   const containers = [...list.containers, ...standInsOf(list, projects), ...jobs];
-  for (const [id, own] of groupBy(containers, (each) => holderOfContainer(host, each))) {
+  for (const [id, own] of Map.groupBy(containers, (each) => holderOfContainer(host, each))) {
     const name = own[0]?.name;
     if (name === undefined || !projects.has(name.project)) continue;
     const before = next.get(id);
@@ -116,7 +115,7 @@ export function planContainers(inputs: ContainerInputs): ContainerPlan {
   const rank = ({ name }: Container): number => Number(!name || !projects.has(name.project));
   const present = [...list.containers, ...standInsOf(list, projects), ...jobs];
   const ordered = present.sort((a, b) => rank(a) - rank(b));
-  for (const [id, all] of groupBy(ordered, (each) => holderOfContainer(host, each))) {
+  for (const [id, all] of Map.groupBy(ordered, (each) => holderOfContainer(host, each))) {
     const isFree = (address: string): boolean =>
       !listed.has(address) && !(all.some(rank) && holders.has(address));
     const containers = all.map((container) => ({

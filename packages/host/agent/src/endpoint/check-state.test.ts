@@ -1,5 +1,5 @@
 import { DEFAULT_CHECK_TIMING } from "@ringwall/endpointmeta";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { CheckState, FLAP_WINDOW_MS, MAX_DELAY_MS, type Verdict } from "./check-state.ts";
 
@@ -54,8 +54,8 @@ it("passes after two successes, fails after three failures in a row, and is unde
   expect(new Address(DEFAULT_CHECK_TIMING, "failing").follow("+-++")).toBe("---+");
 });
 
-it("passes, flapping or not, exactly when the successes were the last to reach their count", () => {
-  fc.assert(
+it("passes, flapping or not, exactly when the successes were the last to reach their count", async () => {
+  await fc.assert(
     fc.property(timing, history, (counts, probes) => {
       const address = new Address(counts);
       let expected = "?";
@@ -72,8 +72,8 @@ it("passes, flapping or not, exactly when the successes were the last to reach t
   );
 });
 
-it("forgets any flapping within ten minutes, whether it passes or fails meanwhile", () => {
-  fc.assert(
+it("forgets any flapping within ten minutes, whether it passes or fails meanwhile", async () => {
+  await fc.assert(
     fc.property(timing, history, fc.constantFrom("+", "-", "!"), (counts, probes, quiet) => {
       const address = new Address(counts);
       const follow = (signs: string) => address.follow(signs, counts.intervalMs);
@@ -83,8 +83,8 @@ it("forgets any flapping within ten minutes, whether it passes or fails meanwhil
   );
 });
 
-it("damps for at most five minutes", () => {
-  fc.assert(
+it("damps for at most five minutes", async () => {
+  await fc.assert(
     fc.property(timing, history, (counts, probes) => {
       const successes = "+".repeat(counts.successes + MAX_DELAY_MS / counts.intervalMs);
       expect(new Address(counts).follow(probes + successes, counts.intervalMs).at(-1)).toBe("+");
@@ -92,8 +92,8 @@ it("damps for at most five minutes", () => {
   );
 });
 
-it("is in doubt from a wrong answer or three missing ones, until the successes reach their count", () => {
-  fc.assert(
+it("is in doubt from a wrong answer or three missing ones, until the successes reach their count", async () => {
+  await fc.assert(
     fc.property(timing, history, (counts, probes) => {
       const address = new Address(counts);
       address.follow(probes, counts.intervalMs);

@@ -1,7 +1,7 @@
 import { deepStrictEqual } from "node:assert";
 import { createBodyWithSets, MemoryGuestBackend } from "@ringwall/guest-tables";
 import { EnforcementMode } from "@ringwall/wire";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { type BindingInputs, type Bindings, bindGuests } from "./bindings.ts";
 import { TableEnforcer } from "./enforcer.ts";
@@ -56,7 +56,7 @@ const anyEdit = fc.record({
   list: oneField(LIST),
 });
 
-it("rebinding gives the same result as binding from scratch", () => {
+it("rebinding gives the same result as binding from scratch", async () => {
   let exchanges = 0;
   const first = fc.array(fc.tuple(anyGuest, rarely(false, fc.boolean())));
   const property = fc.property(
@@ -94,7 +94,7 @@ it("rebinding gives the same result as binding from scratch", () => {
       }
     },
   );
-  fc.assert(property, { numRuns: 3_000 });
+  await fc.assert(property, { numRuns: 3_000 });
   expect(exchanges).toBeGreaterThan(300);
 }, 120_000);
 

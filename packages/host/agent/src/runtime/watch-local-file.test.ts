@@ -1,7 +1,6 @@
 import { link, mkdtemp, realpath, rename, rm, symlink, writeFile } from "node:fs/promises";
 import { platform } from "node:os";
 import { join } from "node:path";
-import { deferred } from "@ringwall/basics";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { watchLocalFile } from "./watch-local-file.ts";
 
@@ -24,7 +23,7 @@ describe.runIf(platform() === "linux")("watchLocalFile", () => {
     ["a removal", (path: string) => rm(path)],
   ])("reports %s", async (_, change) => {
     const path = await createFile();
-    const reported = deferred<void>();
+    const reported = Promise.withResolvers<void>();
     const unwatch = await watchLocalFile(path, () => reported.resolve());
     expect(unwatch).toBeDefined();
     await change(path);

@@ -1,6 +1,6 @@
 import { create, toBinary } from "@bufbuild/protobuf";
 import { AckStatus, DownSchema, UpSchema } from "@ringwall/wire";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { encodeAck } from "./encode-up.ts";
 
@@ -21,8 +21,8 @@ const acks = fc.record({
 });
 
 describe("encodeAck", () => {
-  it("produces the same bytes as the protobuf runtime", () => {
-    fc.assert(
+  it("produces the same bytes as the protobuf runtime", async () => {
+    await fc.assert(
       fc.property(acks, ({ session, ...value }) => {
         const { epoch, version: headVersion, digest, seq, status, detail } = value;
         const down = create(DownSchema, { epoch, headVersion, digest, seq });

@@ -41,9 +41,7 @@ export interface OpenPhase {
  * - `open`: a gateway owns the session.
  */
 export type Phase =
-  | { readonly kind: "closed" }
-  | { readonly kind: "dialling"; readonly nonce: bigint }
-  | OpenPhase;
+  { readonly kind: "closed" } | { readonly kind: "dialling"; readonly nonce: bigint } | OpenPhase;
 
 /** Creates the open state from a HelloAck. */
 export function createOpenPhase(down: Down, ack: HelloAck, up: string, nowMs: number): OpenPhase {

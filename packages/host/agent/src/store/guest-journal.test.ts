@@ -8,7 +8,7 @@ import {
   RuleTier,
   WorkloadPolicySchema,
 } from "@ringwall/wire";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { beforeEach, describe, expect, it, vi } from "vitest";
 import { type GuestState, NO_GUESTS } from "../guests/guest-record.ts";
 import { body, stateWith } from "../guests/testing/pushes.ts";
@@ -104,7 +104,7 @@ describe("the guests' journal", { timeout: 120_000 }, () => {
       networks: fc.subarray(["10.244.0.0/24"]),
       end: fc.constantFrom("saved", "saved", "saved", "refused", "restarted"),
     });
-    const property = fc.asyncProperty(fc.array(update), async (updates) => {
+    const property = fc.property(fc.array(update), async (updates) => {
       disk.reset();
       let store = open();
       let state: GuestState = NO_GUESTS;

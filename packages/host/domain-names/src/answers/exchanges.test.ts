@@ -1,5 +1,5 @@
 import dns from "dns-packet";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { MAX_OPEN_QUESTIONS, MAX_TCP_CONNECTIONS } from "../limits.ts";
 import { Exchanges } from "./exchanges.ts";
@@ -156,7 +156,7 @@ describe("over UDP", () => {
     expect(exchanges.answer(packet("resolver", GOOD, { port: 0 }), 1)).toHaveLength(1);
   });
 
-  it("reports no other name for a damaged packet", () => {
+  it("reports no other name for a damaged packet", async () => {
     const message = dns.encode(
       response([cname(NAME, "b"), a("192.0.2.1", "b"), a("2001:db8::1", "b")]),
     );
@@ -168,7 +168,7 @@ describe("over UDP", () => {
       exchanges.query(bytes, 0);
       return exchanges.answer(bytes, 1).every(({ name }) => name === NAME);
     });
-    fc.assert(property, { numRuns: 5000 });
+    await fc.assert(property, { numRuns: 5000 });
   });
 });
 
@@ -189,7 +189,7 @@ describe("over TCP", () => {
     exchanges.answer(packet("resolver", [], { flags: SYN, sequence: -1, ...options }), 0);
   const deliver = (exchanges) => exchanges.answer(packet("resolver", answers, { sequence: 0 }), 1);
 
-  it("joins segments that overlap, repeat, overtake each other and wrap around", () => {
+  it("joins segments that overlap, repeat, overtake each other and wrap around", async () => {
     const starts = Array.from({ length: 15 }, (_, index) => (index % 13) * 1000);
     const property = fc.property(
       fc.shuffledSubarray(starts, { minLength: 15 }),
@@ -208,7 +208,7 @@ describe("over TCP", () => {
         expect(addressesIn(found)).toEqual([...many, ...many]);
       },
     );
-    fc.assert(property);
+    await fc.assert(property);
   });
 
   it("takes queries from a SYN, but no answer before the handshake", () => {

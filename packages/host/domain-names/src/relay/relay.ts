@@ -1,6 +1,5 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { fileURLToPath } from "node:url";
-import { deferred } from "@ringwall/basics";
 import type { RelayOptions, RelayReport } from "./protocol.ts";
 import { workerSource } from "./worker-source.ts";
 
@@ -26,7 +25,7 @@ export class Relay {
       // Signals to the agent's process group must not reach it.
       detached: true,
     });
-    const [opened, ended] = [deferred<void>(), deferred<void>()];
+    const [opened, ended] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
     const end = (reason: string): void => {
       opened.reject(new Error(`the DNS relay cannot start: ${reason}`));
       ended.resolve();

@@ -1,5 +1,4 @@
 /** The sets of the port table that say which port may send from which address. */
-import { groupBy } from "@ringwall/basics";
 import { SET_KINDS } from "@ringwall/host-table";
 import {
   type AddressSet,
@@ -109,7 +108,7 @@ export function ownPorts(
   bindings: Bindings,
   { placements, possible }: PortBinding,
 ): [address: string, port: number][] {
-  const byHolder = groupBy(placements, ({ holder }) => holder);
+  const byHolder = Map.groupBy(placements, ({ holder }) => holder);
   return [...bindings].flatMap(([address, { holder }]) => {
     const ports = new Set(byHolder.get(holder)?.map(({ port }) => port));
     for (const port of possible?.get(address) ?? []) ports.add(port);

@@ -3,7 +3,6 @@
  * it has been asked for its port, and the next container then gets its address while the job's rules still apply.
  * That container's port is newer than the list that named the job, so only the older ports may use the address.
  */
-import { groupBy } from "@ringwall/basics";
 import { type HostNetwork, PORT_KINDS } from "@ringwall/host-network";
 import type { Bindings } from "../table/bindings.ts";
 import type { Placement } from "./placements.ts";
@@ -41,7 +40,7 @@ export class FirstPorts {
     const free = links.filter(({ index, kind }) => PORT_KINDS.includes(kind) && !owned.has(index));
     const bridgeOf = (address: string): string => routes.lookUp(address)?.device ?? "";
     const possible = new Map<string, number[]>();
-    for (const [run, entries] of groupBy([...bindings], ([, binding]) => binding.run)) {
+    for (const [run, entries] of Map.groupBy([...bindings], ([, binding]) => binding.run)) {
       const addresses = entries.map(([address]) => address);
       const unplaced = addresses.filter((address) => !placed.has(address));
       if (run === undefined || !this.#byRun.has(run) || unplaced.length === 0) continue;

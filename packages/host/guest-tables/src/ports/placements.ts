@@ -1,5 +1,4 @@
 /** Decides which bridge port belongs to which guest. */
-import { groupBy } from "@ringwall/basics";
 import { isGuestPort, type Link } from "@ringwall/host-network";
 import type { Bindings } from "../table/bindings.ts";
 
@@ -96,7 +95,7 @@ export class Placements {
       const isClear = ([port, own]: [number, Placement[]]) =>
         new Set(own.map(({ holder }) => holder)).size === 1 &&
         (owners.has(port) || !shared.has(port));
-      const clear = [...groupBy(open, ({ port }) => port)]
+      const clear = [...Map.groupBy(open, ({ port }) => port)]
         .filter(isClear)
         .flatMap(([, own]) => own);
       if (clear.length === 0) return open;

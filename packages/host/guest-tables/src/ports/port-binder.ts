@@ -1,7 +1,6 @@
 /** Keeps track of which guest has which bridge port, and of those whose port is in doubt. */
 
 import { prefixMatcher, toCidrs } from "@ringwall/addresses";
-import { groupBy } from "@ringwall/basics";
 import { type HostNetwork, hostOnlyBridges, isGuestPort, type Link } from "@ringwall/host-network";
 import { peerSet } from "@ringwall/rendered";
 import type { PortBinding } from "./binding-sets.ts";
@@ -110,7 +109,7 @@ export class PortBinder {
         gaps.set(address, `${address} does not answer on bridge ${unknown.bridge}, ${MAY_FORGE}`);
       }
     }
-    for (const [address, own] of groupBy(this.placements, ({ address }) => address)) {
+    for (const [address, own] of Map.groupBy(this.placements, ({ address }) => address)) {
       const [first, ...rest] = own.flatMap(({ port }) => ports.get(port) ?? []);
       const rival = rest.find(({ bridge }) => bridge !== undefined && bridge === first?.bridge);
       if (first === undefined || rival === undefined) continue;

@@ -3,7 +3,6 @@
  * with other machines behind it, because closing that could cut off the host.
  */
 import { containsCidr, isInterfacePattern, prefixMatcher, toCidrs } from "@ringwall/addresses";
-import { groupBy } from "@ringwall/basics";
 import { ENGINE_BRIDGE, type HostNetwork } from "@ringwall/host-network";
 import type { ContainerNetwork } from "@ringwall/wire";
 import type { EngineLayout } from "../guest-backend.ts";
@@ -98,13 +97,15 @@ export function engineBridges(
   const hasExempt = (bridge: EngineBridge): boolean =>
     containersOn(bridge).some(([, { mayUseAnySource }]) => mayUseAnySource);
   const open = own.filter((bridge) => !isClosed(bridge) && !hasExempt(bridge));
-  const multihomed = [...groupBy(containers, ([, { run }]) => run).values()].flatMap((entries) => {
-    if (entries.length < 2) return [];
-    const addresses = entries.map(([address]) => address).sort();
-    const attached = all.filter(({ subnets }) => addresses.some(prefixMatcher(subnets)));
-    const needsRule = attached.length > 1 && attached.some((bridge) => !open.includes(bridge));
-    return needsRule ? { addresses, bridges: attached.map(({ name }) => name) } : [];
-  });
+  const multihomed = [...Map.groupBy(containers, ([, { run }]) => run).values()].flatMap(
+    (entries) => {
+      if (entries.length < 2) return [];
+      const addresses = entries.map(([address]) => address).sort();
+      const attached = all.filter(({ subnets }) => addresses.some(prefixMatcher(subnets)));
+      const needsRule = attached.length > 1 && attached.some((bridge) => !open.includes(bridge));
+      return needsRule ? { addresses, bridges: attached.map(({ name }) => name) } : [];
+    },
+  );
   const known = all.map(({ name }) => name).filter(hasEnginePrefix);
   return {
     closed,
@@ -137,7 +138,7 @@ export function sharedBridges({ closed }: EngineBridges): ClosedBridge[] {
 }
 
 function toBridges(networks: readonly ContainerNetwork[]): EngineBridge[] {
-  const byName = groupBy(networks, ({ bridge }) => bridge);
+  const byName = Map.groupBy(networks, ({ bridge }) => bridge);
   return [...byName]
     .map(([name, own]) => ({ name, subnets: toCidrs(own.flatMap(({ subnets }) => subnets)) }))
     .sort((one, other) => (one.name < other.name ? -1 : 1));

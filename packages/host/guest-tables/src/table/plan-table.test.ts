@@ -1,6 +1,6 @@
 import { formatTransaction, planUpdate, type Table } from "@ringwall/nftables";
 import { EnforcementMode, RuleAction, RuleTier } from "@ringwall/wire";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import type { GuestTable } from "../guest-backend.ts";
 import { body, compile, guests, hosts, LINKS, type Rule } from "../testing/tables.ts";
@@ -147,7 +147,7 @@ const drawnStep = fc.record({
   ),
 });
 
-it("leads to the same rules as a compilation from scratch, over any series of changes", () => {
+it("leads to the same rules as a compilation from scratch, over any series of changes", async () => {
   const seen = { compiled: 0, inPlace: 0 };
   const rules = fc.array(drawnRule, { maxLength: 2 });
   const fleet = fc.array(rules, { minLength: 1, maxLength: 6 });
@@ -202,6 +202,6 @@ it("leads to the same rules as a compilation from scratch, over any series of ch
       }
     },
   );
-  fc.assert(property, { numRuns: 100 });
+  await fc.assert(property, { numRuns: 100 });
   expect(Math.min(seen.compiled, seen.inPlace)).toBeGreaterThan(20);
 }, 120_000);

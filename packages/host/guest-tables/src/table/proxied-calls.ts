@@ -3,7 +3,6 @@
  * again as the host, so only the leg between the caller and the proxy shows who calls.
  */
 import { hash } from "node:crypto";
-import { groupBy } from "@ringwall/basics";
 import { loadGuardRules, tieredPath } from "@ringwall/host-table";
 import {
   ADDRESSED_HERE,
@@ -48,7 +47,7 @@ export function proxiedCalls(
 ): ProxiedCalls {
   const closed: EnginePort[] = [];
   const ruled: (EnginePort & PortRules)[] = [];
-  const sockets = groupBy(enforced, (each) => proxyMatches([each]).join());
+  const sockets = Map.groupBy(enforced, (each) => proxyMatches([each]).join());
   for (const entries of sockets.values()) {
     const addresses = entries.map(({ address }) => address);
     const [body, ...others] = new Set(addresses.map((each) => bindings.get(each)?.rules));
@@ -57,7 +56,7 @@ export function proxiedCalls(
       closed.push(...entries);
     else ruled.push({ ...port, ...portRules(body, port, addresses, sets) });
   }
-  const groups = [...groupBy(ruled, ({ entry }) => entry)];
+  const groups = [...Map.groupBy(ruled, ({ entry }) => entry)];
   const dispatch = (end: "callee" | "replier") =>
     groups.flatMap(([entry, ports]) =>
       proxyMatches(ports, end).map(

@@ -1,6 +1,5 @@
 /** The rules for the host's ports that lead to containers. */
 import { formatIp, parseIp } from "@ringwall/addresses";
-import { groupBy } from "@ringwall/basics";
 import { NFPROTO } from "@ringwall/host-table";
 import {
   type AddressSet,
@@ -80,7 +79,7 @@ export function proxyMatches(
   host: "callee" | "replier" = "callee",
 ): string[] {
   const [addressField, portField] = host === "callee" ? ["daddr", "dport"] : ["saddr", "sport"];
-  const groups = groupBy(ports, ({ protocol, hostAddress }) => {
+  const groups = Map.groupBy(ports, ({ protocol, hostAddress }) => {
     const family = familyOf(hostAddress);
     const destination = isWildcard(hostAddress)
       ? `meta nfproto ${NFPROTO[family]}`

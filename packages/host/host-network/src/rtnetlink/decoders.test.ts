@@ -1,5 +1,5 @@
 import { encodeAttribute as attribute, encodeMessage, HEADER_BYTES } from "@ringwall/netlink";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { partOf } from "../events/network-events.ts";
 import { ADDRESS_DUMP } from "./address-messages.ts";
@@ -68,7 +68,7 @@ it.each<[string, Buffer, (message: Buffer) => unknown]>([
   ["neighbour", NEIGHBOUR, NEIGHBOUR_DUMP.decode],
   ["forwarding entry", NEIGHBOUR, forwardingDump(7).decode],
   ["event", NEIGHBOUR, partOf],
-])("decodes a damaged %s, or throws a RangeError", (_, valid, decode) => {
+])("decodes a damaged %s, or throws a RangeError", async (_, valid, decode) => {
   expect(decode(valid)).not.toEqual([]);
   const position = fc.integer({ min: HEADER_BYTES, max: valid.length - 1 });
   const edits = fc.array(fc.tuple(position, fc.oneof(fc.nat(20), fc.nat(255))), { maxLength: 4 });
@@ -81,5 +81,5 @@ it.each<[string, Buffer, (message: Buffer) => unknown]>([
       if (!(thrown instanceof RangeError)) throw thrown;
     }
   });
-  fc.assert(property, { numRuns: 3000, seed: Number(process.env.RINGWALL_TEST_SEED ?? 1) });
+  await fc.assert(property, { numRuns: 3000, seed: Number(process.env.RINGWALL_TEST_SEED ?? 1) });
 });

@@ -106,7 +106,7 @@ function hopsOf(attributes: Attributes): [link: number, hop: Attributes][] {
     return link === undefined ? [] : [[link, attributes]];
   }
   const hops: [number, Attributes][] = [];
-  for (let at = 0; at < paths.length; ) {
+  for (let at = 0; at < paths.length;) {
     const length = paths.readUInt16LE(at);
     if (length < HOP.bytes || at + length > paths.length)
       throw new RangeError(`a next hop of ${length} bytes has room for ${paths.length - at}`);

@@ -6,7 +6,6 @@ import {
   matchesInterface,
   normalizeCidr,
 } from "@ringwall/addresses";
-import { groupBy } from "@ringwall/basics";
 import { type InspectedNetwork, isGuestPort, readLocalFile } from "@ringwall/host-network";
 import { type Check, listed, ok, warn } from "./check.ts";
 import { type ForwardHook, type Match, parseIptables, parseNft } from "./forward-rules.ts";
@@ -55,7 +54,7 @@ export function forwardChecks(
   );
   if (drops.length === 0)
     return [ok(SUBJECT, "no forward policy drops the packets within a bridge")];
-  return [...groupBy(drops, ({ firewall }) => firewall)].map(([firewall, own]) => {
+  return [...Map.groupBy(drops, ({ firewall }) => firewall)].map(([firewall, own]) => {
     const bridges = [...new Set(own.map(({ bridge }) => bridge))];
     const guests = `the containers or VMs on ${listed(bridges)} from each other`;
     const isFiltered = own.some(({ bridge, family }) => filtering[family].includes(bridge));

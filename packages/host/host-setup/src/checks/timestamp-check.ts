@@ -6,7 +6,6 @@
 
 import { readFile } from "node:fs/promises";
 import { type Connection, Conntrack, L4, listConnections } from "@ringwall/agent";
-import { groupBy } from "@ringwall/basics";
 import { interfaceAddresses } from "@ringwall/host-network";
 import type { OutboundRoute } from "@ringwall/wire";
 import { type Check, warn } from "./check.ts";
@@ -58,7 +57,10 @@ export function findDialledTwice(
       [virtualAddressV4, virtualAddressV6].map((address) => [address, outbound] as const),
     ),
   );
-  const byEnds = groupBy(connections, ({ caller, callee, port }) => `${caller} ${callee} ${port}`);
+  const byEnds = Map.groupBy(
+    connections,
+    ({ caller, callee, port }) => `${caller} ${callee} ${port}`,
+  );
   for (const group of byEnds.values()) {
     const routed = group.find(({ dialled }) => services.has(dialled));
     const other = routed && group.find(({ dialled }) => dialled !== routed.dialled);

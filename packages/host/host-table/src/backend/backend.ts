@@ -16,8 +16,7 @@ export type { DriftReport };
  * itself, and `detail` then holds the error output.
  */
 export type BackendResult =
-  | { readonly ok: true; readonly detail: string }
-  | { readonly ok: false; readonly detail: string };
+  { readonly ok: true; readonly detail: string } | { readonly ok: false; readonly detail: string };
 
 /** The cause of each of some kinds of problem. Undefined says that the problem does not exist. */
 export type ProblemCauses = ReadonlyMap<ProblemKind, string | undefined>;

@@ -1,5 +1,5 @@
 import { packetCidr } from "@ringwall/addresses";
-import { AgentError, groupBy } from "@ringwall/basics";
+import { AgentError } from "@ringwall/basics";
 import {
   type Conntrack,
   type ConntrackEntry,
@@ -181,7 +181,7 @@ export class RouteResetter implements DeferredOperation {
 
   /** Before Linux 6.3 the entries outlast a reset, and would catch new connections from the same ports. */
   async #deleteClosed(stale: readonly StaleConnection[]): Promise<void> {
-    const groups = groupBy(stale, ({ entry }) => connectionKey(connectionOf(entry)));
+    const groups = Map.groupBy(stale, ({ entry }) => connectionKey(connectionOf(entry)));
     const finished = [...groups.values()]
       .filter((group) => group.every((each) => this.#resetter.isClosed(each)))
       .flatMap((group) => group.map(({ entry }) => connectionOf(entry)));

@@ -2,7 +2,7 @@ import { create } from "@bufbuild/protobuf";
 import { formatTransaction } from "@ringwall/nftables";
 import { canonical } from "@ringwall/rendered";
 import { EnforcementMode, Protocol, WorkloadPolicySchema } from "@ringwall/wire";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { compileRuleset } from "./compile.ts";
 import { planIncrementalUpdate } from "./incremental-update.ts";
@@ -152,7 +152,7 @@ describe("planIncrementalUpdate, with many rules", () => {
     );
   });
 
-  it("keeps the rules in policy order after any sequence of changes", () => {
+  it("keeps the rules in policy order after any sequence of changes", async () => {
     const asked = (
       { chains }: Pick<Ruleset, "chains">,
       name = "rules_in_ordinary",
@@ -162,7 +162,7 @@ describe("planIncrementalUpdate, with many rules", () => {
         return section === undefined ? (rule.split('"')[1] ?? "") : asked({ chains }, section);
       });
     const some = fc.subarray(Object.keys(all));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(some, { minLength: 2, maxLength: 5 }), (versions) => {
         let ruleset = compileRuleset(policy(all), {});
         for (const ids of versions) {

@@ -32,7 +32,7 @@ class AttributeIndex {
     const offsets = this.#offsets;
     for (let type = 0; type < offsets.length; type += 1) offsets[type] = 0;
     this.#message = message;
-    for (let at = start; at < end; ) {
+    for (let at = start; at < end;) {
       const length = message.readUInt16LE(at);
       if (length < ATTRIBUTE_HEADER_BYTES || at + length > end)
         throw new RangeError(`an attribute of ${length} bytes has room for ${end - at}`);

@@ -3,12 +3,7 @@ import { type OwnAddresses, withOwnAddresses } from "./own-addresses.ts";
 
 /** What does not work without an option. `firewall` means that no table loads. */
 export type Casualty =
-  | "firewall"
-  | "source checks"
-  | "routes"
-  | "own endpoints"
-  | "steady sockets"
-  | "logging";
+  "firewall" | "source checks" | "routes" | "own endpoints" | "steady sockets" | "logging";
 
 export interface KernelOption {
   readonly name: string;

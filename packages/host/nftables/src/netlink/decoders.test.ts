@@ -6,7 +6,7 @@ import {
   encodeNumbers,
   splitDatagram,
 } from "@ringwall/netlink";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { decodeEvent } from "./events.ts";
 import { MESSAGE, parseTableId } from "./messages.ts";
@@ -77,7 +77,7 @@ it("reads the undamaged table", async () => {
 
 it(`returns a table or an error for any damaged dump (seed ${seed})`, async () => {
   const outcomes = new Set<string>();
-  const property = fc.asyncProperty(damages, async (damage) => {
+  const property = fc.property(damages, async (damage) => {
     const answer = (type: number) =>
       type === damage.type ? damaged(DUMPS.get(type), damage) : (DUMPS.get(type) ?? []);
     outcomes.add(

@@ -2,7 +2,7 @@ import { create } from "@bufbuild/protobuf";
 import { parseV4, parseV6, rangeOf } from "@ringwall/addresses";
 import { apply, canonical, normalizeCidr, peerSet } from "@ringwall/rendered";
 import { PolicyDeltaSchema, WorkloadPolicySchema } from "@ringwall/wire";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { peerCover } from "./peer-cover.ts";
 
@@ -55,9 +55,9 @@ describe("peerCover", () => {
     expect(listed(to, "r", from)).toEqual(listed([...to], "r"));
   });
 
-  it("derives the same cover from the previous peers as from scratch", () => {
+  it("derives the same cover from the previous peers as from scratch", async () => {
     const peers = fc.uniqueArray(fc.oneof(v4, v6), { maxLength: 40 });
-    fc.assert(
+    await fc.assert(
       fc.property(peers, peers, fc.array(v4), (stay, before, after) => {
         const former = peerSet([...stay, ...before]);
         const later = peerSet([...stay, ...after]);
@@ -68,9 +68,9 @@ describe("peerCover", () => {
     );
   });
 
-  it("is disjoint and covers exactly the same addresses of each family", () => {
+  it("is disjoint and covers exactly the same addresses of each family", async () => {
     const peers = fc.array(fc.oneof(v4, v6), { maxLength: 40 });
-    fc.assert(
+    await fc.assert(
       fc.property(peers, fc.integer({ min: 0, max: 1023 }), (list, probe) => {
         const cover = listed([...new Set(list)], "r/tcp");
         const sides = [

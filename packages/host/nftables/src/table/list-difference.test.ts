@@ -1,9 +1,9 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { listDifference } from "./list-difference.ts";
 
 describe("listDifference", () => {
-  it("returns the removed and added items of sorted and unsorted lists", () => {
+  it("returns the removed and added items of sorted and unsorted lists", async () => {
     const texts = [..."abcdefgh"];
     const list = fc.oneof(fc.subarray(texts), fc.shuffledSubarray(texts));
     const law = fc.property(list, list, (before, after) => {
@@ -12,6 +12,6 @@ describe("listDifference", () => {
         added: after.filter((text) => !before.includes(text)),
       });
     });
-    fc.assert(law, { numRuns: 2000 });
+    await fc.assert(law, { numRuns: 2000 });
   });
 });

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { SetElements } from "./set-elements.ts";
 
@@ -11,7 +11,7 @@ const stretches = fc
   .map(([from, count, step]) => texts(from, step === 300 ? count % 10 : count, step));
 
 describe("SetElements", () => {
-  it("behaves like a sorted list under any changes, and reports the difference", () => {
+  it("behaves like a sorted list under any changes, and reports the difference", async () => {
     const changes = fc.array(fc.tuple(stretches, stretches), { maxLength: 6 });
     const law = fc.property(fc.nat(900), changes, (count, steps) => {
       const first = SetElements.of(texts(0, count, 5));
@@ -32,7 +32,7 @@ describe("SetElements", () => {
       }
       expect(members.diffSince(first)).toEqual(SetElements.of([...members]).diffSince(first));
     });
-    fc.assert(law);
+    await fc.assert(law);
   });
 
   it("text() writes at most the given number of members", () => {

@@ -3,7 +3,7 @@ import type { Configuration, ConnectionTestSpec, PeerSpec, WorkloadSpec } from "
 import { effectiveWorkloads } from "@ringwall/policy";
 import { configurations, workloadLists } from "@ringwall/policy/testing";
 import { Protocol, WorkloadRecordSchema } from "@ringwall/wire";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { explainConnection } from "../explain/explain-connection.ts";
 import { FleetModel } from "../fleet/fleet-model.ts";
@@ -128,7 +128,7 @@ describe("failedTests", () => {
     expect(paths(one, ESTATE, tree([WEB]))).toEqual(["denied[0]"]);
   });
 
-  it("agrees with explainConnection on enforced hosts for every pair", () => {
+  it("agrees with explainConnection on enforced hosts for every pair", async () => {
     const party = fc.constantFrom("a", "b", "c").map((app) => ({ workloads: { app: [app] } }));
     const tests = fc.record({
       from: party,
@@ -136,7 +136,7 @@ describe("failedTests", () => {
       port: fc.constantFrom(22, 80, 85, 443),
       list: fc.constantFrom("allowed", "denied"),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(
         configurations,
         workloadLists,

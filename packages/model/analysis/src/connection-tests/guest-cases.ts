@@ -1,7 +1,6 @@
 /** The connections of a test that guests make differently from what the rules say. */
 
 import { isIpv6 } from "@ringwall/addresses";
-import { groupBy } from "@ringwall/basics";
 import {
   type Configuration,
   type ConnectionTestSpec,
@@ -123,7 +122,7 @@ export class GuestCases {
         unfiltered,
         mustPass ? destinations : [...destinations, ...special],
       ),
-      ...[...groupBy(cutOff, ({ quarantine }) => quarantine)].flatMap(([quarantine, guests]) =>
+      ...[...Map.groupBy(cutOff, ({ quarantine }) => quarantine)].flatMap(([quarantine, guests]) =>
         this.#from("host-quarantined", guests, this.#behind(quarantine, destinations)),
       ),
       ...this.#from("masquerade", masqueraded, this.#beyondNat(masqueraded, destinations)),
@@ -174,7 +173,7 @@ export class GuestCases {
     guests: readonly Guest[],
     destinations: readonly Destination[],
   ): GuestCase[] {
-    const byRules = groupBy(guests, ({ id, profile }) =>
+    const byRules = Map.groupBy(guests, ({ id, profile }) =>
       kind === "not-enforced" || this.#unfiltered.has(id) ? undefined : profile,
     );
     return Array.from(byRules, ([profile, some]) => ({

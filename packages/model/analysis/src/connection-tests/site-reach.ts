@@ -1,5 +1,4 @@
 /** How local addresses and published ports change who reaches a test's destinations. */
-import { groupBy } from "@ringwall/basics";
 import {
   containsTraffic,
   isWildcardAddress,
@@ -57,7 +56,7 @@ export class SiteReach {
     const involved = [...workloads.entries()].filter(
       ([, spec]) => this.#localOn.has(siteOf(spec)) || model.publishers.has(siteOf(spec)),
     );
-    for (const [site, members] of groupBy(involved, ([, spec]) => siteOf(spec))) {
+    for (const [site, members] of Map.groupBy(involved, ([, spec]) => siteOf(spec))) {
       for (const [at, { id }] of members) this.#profiles.set(id, profileOf[at] ?? 0);
       const visible = members.flatMap(([, spec]) =>
         visibleAddresses(spec).filter((each) => !spec.bridgeAddresses?.includes(each)),

@@ -1,7 +1,6 @@
 /** Resolves the `from` and `to` of connection tests to address classes. */
 
 import { matchesDomain } from "@ringwall/addresses";
-import { groupBy } from "@ringwall/basics";
 import type { PartySpec, PortRange, WorkloadSpec } from "@ringwall/policy";
 import { Protocol } from "@ringwall/wire";
 import {
@@ -75,7 +74,7 @@ export class TestParties {
     this.#workloads = workloads;
     this.#owners = model.networkOwners(workloads);
     this.#positions = new Map(workloads.map(({ id }, at) => [id, at]));
-    this.#byProfile = groupBy(workloads.keys(), (at) => fleet.profileOf[at] ?? 0);
+    this.#byProfile = Map.groupBy(workloads.keys(), (at) => fleet.profileOf[at] ?? 0);
     this.#outside = fleet.classes.unassignedIn(fleet.classes.all);
   }
 
@@ -112,7 +111,7 @@ export class TestParties {
       });
       const classOf = (route: string) =>
         classes.unassignedIn(bitSet(classes.ofAddress(route), classes.size));
-      return [...groupBy(routes, classOf)]
+      return [...Map.groupBy(routes, classOf)]
         .filter(([callers]) => callers !== EMPTY)
         .map(([callers, some]) => ({ profile, callers, addresses: some.map(bareAddress) }));
     });
@@ -132,10 +131,10 @@ export class TestParties {
   destinations(side: RuleSide, to: PartySpec, byAddress: boolean): Destination[] {
     if (isAddressParty(to)) return this.#atAddresses(this.addresses(side, to));
     const owners = new Set(this.members(side, to).map((at) => this.#owners[at] ?? at));
-    const byProfile = groupBy(owners, (at) => this.#fleet.profileOf[at] ?? 0);
+    const byProfile = Map.groupBy(owners, (at) => this.#fleet.profileOf[at] ?? 0);
     return [...byProfile].flatMap(([profile, positions]) => {
       if (!byAddress) return this.#split(profile, positions, undefined);
-      return [...groupBy(positions, (at) => this.#fleet.endpointsOf(at))].flatMap(
+      return [...Map.groupBy(positions, (at) => this.#fleet.endpointsOf(at))].flatMap(
         ([endpoints, some]) => endpoints.flatMap((each) => this.#split(profile, some, each)),
       );
     });
@@ -172,7 +171,7 @@ export class TestParties {
     const { alwaysSend } = this.#model;
     const { classes } = this.#fleet;
     const senders = this.#workloads.filter(({ id }) => alwaysSend.has(id));
-    const groups = groupBy(senders, ({ id }) => JSON.stringify(alwaysSend.get(id)));
+    const groups = Map.groupBy(senders, ({ id }) => JSON.stringify(alwaysSend.get(id)));
     return [...groups.values()].flatMap((group) => {
       const members = group.flatMap(routesOf).flatMap((route) => classes.ofAddress(route));
       return this.#grants(alwaysSend.get(group[0]?.id ?? "") ?? [], bitSet(members, classes.size));
@@ -206,12 +205,14 @@ export class TestParties {
     if (assigned === EMPTY) return outside;
     const isInside = memberTest(assigned);
     const inside = [...this.#byProfile].flatMap(([profile, positions]) =>
-      [...groupBy(positions, (at) => this.#fleet.endpointsOf(at))].flatMap(([endpoints, some]) => {
-        const live = some.filter((at) => this.#isHolder(at));
-        return endpoints
-          .filter(({ member }) => live.length > 0 && isInside(member))
-          .flatMap(({ member }) => this.#split(profile, live, endpointOf(member)));
-      }),
+      [...Map.groupBy(positions, (at) => this.#fleet.endpointsOf(at))].flatMap(
+        ([endpoints, some]) => {
+          const live = some.filter((at) => this.#isHolder(at));
+          return endpoints
+            .filter(({ member }) => live.length > 0 && isInside(member))
+            .flatMap(({ member }) => this.#split(profile, live, endpointOf(member)));
+        },
+      ),
     );
     return [...outside, ...inside];
   }
@@ -232,7 +233,7 @@ export class TestParties {
     const hostOf = (workload?: WorkloadSpec) => hosts.get(workload?.id ?? "") ?? "";
     // Who reaches these depends on their own local addresses and published ports.
     const isApart = ({ id, local }: WorkloadSpec) => local !== undefined || this.#sites.has(id);
-    const groups = groupBy(all, (workload) =>
+    const groups = Map.groupBy(all, (workload) =>
       JSON.stringify([portsOf(workload), hostOf(workload), isApart(workload) && workload.id]),
     );
     return Array.from(groups.values(), (workloads) => {

@@ -1,5 +1,5 @@
 import { isIpv6 } from "@ringwall/addresses";
-import { groupBy, RingwallError } from "@ringwall/basics";
+import { RingwallError } from "@ringwall/basics";
 import { LabelIndex } from "@ringwall/engine";
 import type {
   Configuration,
@@ -168,7 +168,7 @@ export class ComparedFleet {
     const keyOf = (at: number) =>
       `${this.profileOf[at]}|${this.modesBefore[at] === "enforced"}|${this.modes[at] === "enforced"}`;
     const all = Array.from({ length: count }, (_, at) => at);
-    return Array.from(groupBy(all, keyOf).values(), (positions) => {
+    return Array.from(Map.groupBy(all, keyOf).values(), (positions) => {
       const [first = 0] = positions;
       return {
         profile: this.profileOf[first] ?? 0,

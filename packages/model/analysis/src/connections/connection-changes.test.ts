@@ -3,7 +3,7 @@ import type { Configuration, ModeName, SelectorSpec, WorkloadSpec } from "@ringw
 import { effectiveWorkloads, LIMITS, modeChange } from "@ringwall/policy";
 import { configurations, workloadLists } from "@ringwall/policy/testing";
 import { Protocol } from "@ringwall/wire";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { explainConnection } from "../explain/explain-connection.ts";
 import { countCoveringChanges, type Probe } from "../testing/covering-changes.ts";
@@ -231,8 +231,8 @@ describe("connectionChanges", () => {
     );
   });
 
-  it("agrees with explainConnection before and after the change for every connection", () => {
-    fc.assert(
+  it("agrees with explainConnection before and after the change for every connection", async () => {
+    await fc.assert(
       fc.property(pairs, workloadLists, probes, ([before, after], workloads, list) => {
         const changes = connectionChanges(before, after, workloads);
         const ids = new Set(workloads.map(({ id }) => id));
@@ -244,8 +244,8 @@ describe("connectionChanges", () => {
     );
   });
 
-  it("names sets of workloads by selectors that match them exactly", () => {
-    fc.assert(
+  it("names sets of workloads by selectors that match them exactly", async () => {
+    await fc.assert(
       fc.property(pairs, workloadLists, ([before, after], workloads) => {
         const names = new SetNames(after, workloads);
         const estate = effectiveWorkloads(after, workloads);

@@ -1,4 +1,3 @@
-import { groupBy } from "@ringwall/basics";
 import type { Configuration, PortRange, WorkloadSpec } from "@ringwall/policy";
 import { memoize, RuleDirection } from "@ringwall/wire";
 import type { Callers } from "./address-classes.ts";
@@ -96,7 +95,9 @@ export function compareConnections(
   const [then, now] = [sendersOf("before", "was"), sendersOf("after", "is")];
   const isReachChanged = memberTest(then.changedDestinations(now) | now.changedDestinations(then));
   for (const group of groups) {
-    for (const [endpoints, positions] of groupBy(group.positions, (at) => fleet.endpointsOf(at))) {
+    for (const [endpoints, positions] of Map.groupBy(group.positions, (at) =>
+      fleet.endpointsOf(at),
+    )) {
       if (!isTouched(group) && !endpoints.some(({ member }) => isReachChanged(member))) continue;
       const ids = positions.map((at) => workloads[at]?.id ?? "");
       difference.addBothEnds({ ...group, ids, positions }, endpoints, { older: then, newer: now });

@@ -1,7 +1,7 @@
 import type { Configuration, WorkloadSpec } from "@ringwall/policy";
 import { configurations, workloadLists } from "@ringwall/policy/testing";
 import { Protocol } from "@ringwall/wire";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { explainConnection } from "../explain/explain-connection.ts";
 import { prefixesOf } from "./compared-fleet.ts";
@@ -20,8 +20,8 @@ function pairsOn({ ports }: MatrixCell, protocol: Protocol, port: number): numbe
 }
 
 describe("connectionMatrix", () => {
-  it("agrees with explainConnection over all pairs and ports of 300 random fleets", () => {
-    fc.assert(
+  it("agrees with explainConnection over all pairs and ports of 300 random fleets", async () => {
+    await fc.assert(
       fc.property(
         configurations,
         workloadLists,
@@ -54,8 +54,8 @@ describe("connectionMatrix", () => {
     );
   });
 
-  it("agrees with explainConnection for addresses that no workload has", () => {
-    fc.assert(
+  it("agrees with explainConnection for addresses that no workload has", async () => {
+    await fc.assert(
       fc.property(configurations, workloadLists, (configuration, workloads) => {
         const reach = new Reachability(configuration, workloads);
         // Of the generated prefixes, only 10.0.0.0/8 contains the probe address 10.200.0.1.

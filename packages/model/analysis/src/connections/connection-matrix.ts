@@ -1,4 +1,3 @@
-import { groupBy } from "@ringwall/basics";
 import { type BitSet, EMPTY } from "./bit-set.ts";
 import type { AllowedRange, InboundAccess, Reachability } from "./reachability.ts";
 
@@ -93,7 +92,7 @@ export function connectionMatrix(
   };
   const columns = called.map((group) => {
     const counters = callers.map(() => new CellCounter());
-    for (const [entrance, members] of groupBy(group, (at) => reach.into(at))) {
+    for (const [entrance, members] of Map.groupBy(group, (at) => reach.into(at))) {
       const pairsByRow = ({ counts, positions }: Callers) => {
         const pairs = new Map(Array.from(counts, ([row, count]) => [row, count * members.length]));
         if (positions.size === 0) return pairs;
@@ -184,7 +183,7 @@ function addressCells(
 ): MatrixCell[] {
   return groups.map((group) => {
     const counter = new CellCounter();
-    for (const [{ anybody, passing }, members] of groupBy(group, accessOf)) {
+    for (const [{ anybody, passing }, members] of Map.groupBy(group, accessOf)) {
       const found = anybody & addresses;
       if (found === EMPTY) continue;
       counter.pairs += members.length;

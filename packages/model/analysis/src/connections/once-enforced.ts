@@ -1,4 +1,3 @@
-import { groupBy } from "@ringwall/basics";
 import { type Configuration, type WorkloadSpec, workloadRoles } from "@ringwall/policy";
 import { ComparedFleet } from "./compared-fleet.ts";
 import {
@@ -46,7 +45,7 @@ function subtractInbound(
     );
     return JSON.stringify([kind, partly, sets.sort()]);
   };
-  const known = groupBy(listed, keyOf);
+  const known = Map.groupBy(listed, keyOf);
   return changes.flatMap((change) => {
     const ids = new Set(known.get(keyOf(change))?.flatMap(({ called }) => called));
     const called = change.called.filter((id) => !ids.has(id));
@@ -61,7 +60,7 @@ function subtractOutbound(
   listed: readonly OutboundChange[],
 ): OutboundChange[] {
   const keyOf = ({ callers: _, ...connections }: OutboundChange) => JSON.stringify(connections);
-  const known = groupBy(listed, keyOf);
+  const known = Map.groupBy(listed, keyOf);
   return changes.flatMap((change) => {
     const ids = new Set(known.get(keyOf(change))?.flatMap(({ callers }) => callers));
     const callers = change.callers.filter((id) => !ids.has(id));

@@ -1,4 +1,3 @@
-import { groupBy } from "@ringwall/basics";
 import { LabelIndex } from "@ringwall/engine";
 import type { SelectorSpec } from "@ringwall/policy";
 import type { AddressClasses } from "./address-classes.ts";
@@ -29,7 +28,7 @@ export class PeerSets {
     this.#withdrawn = withdrawn;
     this.#expired = expired;
     this.#classes = classes;
-    this.#profiles = groupBy(labels.keys(), (at) => this.#index.holdSet(labels[at] ?? {}));
+    this.#profiles = Map.groupBy(labels.keys(), (at) => this.#index.holdSet(labels[at] ?? {}));
   }
 
   /** Profiles of the workloads that a selector matches. */

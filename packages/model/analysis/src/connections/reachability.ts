@@ -1,4 +1,3 @@
-import { groupBy } from "@ringwall/basics";
 import type {
   Configuration,
   ModeName,
@@ -127,13 +126,13 @@ export class Reachability {
       const scope = new Set(after.peers.profiles(ruleset.scope));
       const inside = called.filter((at) => scope.has(this.#profileOf(at)));
       if (inside.length === 0) return [];
-      const byGrants = groupBy(inside, (at) => this.#grantsTo(at, ANY_PATTERN));
+      const byGrants = Map.groupBy(inside, (at) => this.#grantsTo(at, ANY_PATTERN));
       const allows = after.rules
         .of(ruleset)
         .filter(
           (each) => each.direction === RuleDirection.INBOUND && each.action === RuleAction.ALLOW,
         );
-      return [...groupBy(allows, ({ origin }) => origin)].flatMap(([origin, compiled]) => {
+      return [...Map.groupBy(allows, ({ origin }) => origin)].flatMap(([origin, compiled]) => {
         const matched = compiled.flatMap((rule) => after.matchesOf(rule));
         const reached = [...byGrants]
           .filter(

@@ -3,7 +3,7 @@ import type { Configuration, WorkloadSpec } from "@ringwall/policy";
 import { modeChange } from "@ringwall/policy";
 import { configurations, workloadLists } from "@ringwall/policy/testing";
 import { Protocol } from "@ringwall/wire";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { explainConnection } from "../explain/explain-connection.ts";
 import { RecordedConnections, type RecordedOutcome } from "./recorded-connections.ts";
@@ -61,8 +61,8 @@ const letIn = (peer: object): Configuration => ({
 });
 
 describe("recorded connections", () => {
-  it("are evaluated like explainConnection while the caller still has its address", () => {
-    fc.assert(
+  it("are evaluated like explainConnection while the caller still has its address", async () => {
+    await fc.assert(
       fc.property(configurations, configurations, workloadLists, (before, after, workloads) => {
         const holders = workloads.flatMap((each) =>
           each.presence === "expired" ? [] : each.addresses.map((address) => ({ each, address })),
@@ -85,8 +85,8 @@ describe("recorded connections", () => {
     );
   });
 
-  it("from a removed workload are evaluated as for a new one with the same labels", () => {
-    fc.assert(
+  it("from a removed workload are evaluated as for a new one with the same labels", async () => {
+    await fc.assert(
       fc.property(configurations, configurations, workloadLists, (before, after, workloads) => {
         const [gone, ...rest] = workloads;
         if (gone === undefined) return;

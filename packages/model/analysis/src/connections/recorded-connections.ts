@@ -1,5 +1,4 @@
 import { isIpv6 } from "@ringwall/addresses";
-import { groupBy } from "@ringwall/basics";
 import { ALL_PORTS, type Configuration, type PolicyRule, type PortSpan } from "@ringwall/policy";
 import { type Decision, decide, distinctPortRanges, hasDomain } from "@ringwall/rendered/decide";
 import { icmpPort, Protocol, RuleAction, RuleDirection } from "@ringwall/wire";
@@ -204,7 +203,7 @@ export class RecordedConnections {
       ...known.of(this.#names[party]),
       ...known.omitted(this.#names[party]),
     ];
-    const families = groupBy([...parties], (party) =>
+    const families = Map.groupBy([...parties], (party) =>
       this.#names[party] ? `${this.#isIpv6[party]} ${conditionsOf(party)}` : this.#isIpv6[party],
     );
     return [...families.values()].flatMap((family) => {

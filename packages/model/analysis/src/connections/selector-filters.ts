@@ -3,7 +3,6 @@
  * that matches, and may keep more.
  */
 
-import { groupBy } from "@ringwall/basics";
 import { selectorTerms } from "@ringwall/labels";
 import {
   type Configuration,
@@ -56,13 +55,13 @@ export function filterFleet(
 
 /** Returns a test that is true for all labels that one of the selectors matches. */
 export function labelFilter(selectors: readonly SelectorSpec[]): (labels?: Labels) => boolean {
-  const byKeys = groupBy(selectors.map(listingTerms), (terms) =>
+  const byKeys = Map.groupBy(selectors.map(listingTerms), (terms) =>
     JSON.stringify(terms.map(({ key }) => key)),
   );
   if (byKeys.size > KEY_COMBINATIONS_MAX) return () => true;
   const unions = Array.from(byKeys.values(), (lists) =>
     Array.from(
-      groupBy(lists.flat(), ({ key }) => key),
+      Map.groupBy(lists.flat(), ({ key }) => key),
       ([key, terms]) => ({
         key,
         values: new Set<string | undefined>(terms.flatMap(({ values }) => values)),

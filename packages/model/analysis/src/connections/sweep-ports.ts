@@ -1,4 +1,3 @@
-import { groupBy } from "@ringwall/basics";
 import type { PortRange } from "@ringwall/policy";
 import { NAMED_PROTOCOLS, Protocol } from "@ringwall/wire";
 import { type BitSet, EMPTY } from "./bit-set.ts";
@@ -16,7 +15,7 @@ export function sweepPorts(
   combine: (allowed: readonly BitSet[]) => BitSet,
 ): PortsByPeers {
   const found = new Map<BitSet, PortRange[]>();
-  const byProtocol = [...groupBy(lists.flat(), ({ protocol }) => protocol)];
+  const byProtocol = [...Map.groupBy(lists.flat(), ({ protocol }) => protocol)];
   for (const [protocol, grants] of byProtocol.sort(([a], [b]) => rankOf(a) - rankOf(b))) {
     const except = grants[0]?.except;
     const cuts = new Set(grants.flatMap(({ start, end }) => [start, end + 1]));

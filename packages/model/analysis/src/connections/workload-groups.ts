@@ -1,4 +1,3 @@
-import { groupBy } from "@ringwall/basics";
 import { compareBytes } from "@ringwall/byte-order";
 
 /** The workloads that share one value of a label. */
@@ -22,7 +21,7 @@ export function groupWorkloads(
   labelOf: (at: number) => string | undefined,
   most: number,
 ): readonly WorkloadGroup[] {
-  const groups = Array.from(groupBy(members, labelOf), ([value, each]) => ({
+  const groups = Array.from(Map.groupBy(members, labelOf), ([value, each]) => ({
     value,
     members: each,
   }));

@@ -1,4 +1,3 @@
-import { groupBy } from "@ringwall/basics";
 import { compareBytes } from "@ringwall/byte-order";
 import { matches } from "@ringwall/labels";
 import type { Configuration, PolicyRule, RuleList, RulesetSpec } from "@ringwall/policy";
@@ -110,7 +109,7 @@ export class ConnectionEnd {
 
   /** Returns one verdict for each authored rule, covering only the addresses that it decided. */
   #verdicts(decided: readonly (readonly [PolicyRule, BitSet])[]): RuleVerdict[] {
-    return [...groupBy(decided, ([{ origin }]) => origin)].flatMap(([origin, parts]) => {
+    return [...Map.groupBy(decided, ([{ origin }]) => origin)].flatMap(([origin, parts]) => {
       const ruleset = this.#inScope.get(origin?.ruleset ?? "");
       if (origin === undefined || ruleset === undefined) return [];
       const verdict = ruleVerdict(this.query, ruleset, origin);

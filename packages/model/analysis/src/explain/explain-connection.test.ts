@@ -3,7 +3,7 @@ import type { Configuration, WorkloadSpec } from "@ringwall/policy";
 import { containsCidr } from "@ringwall/policy";
 import { configurations, workloadLists } from "@ringwall/policy/testing";
 import { Protocol } from "@ringwall/wire";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { ExplainError, explainConnection } from "./explain-connection.ts";
 
@@ -90,13 +90,13 @@ describe("explainConnection", () => {
     expect(() => explain("nobody", "db", 1)).toThrow(/neither a workload nor an address/);
   });
 
-  it("agrees with the rendered policy", () => {
+  it("agrees with the rendered policy", async () => {
     const connection = fc.record({
       from: fc.constantFrom("10.0.0.1", "10.0.0.2", "fd00::1", "192.0.2.5"),
       port: fc.constantFrom(22, 85, 443, 8080),
       protocol: fc.constantFrom(Protocol.TCP, Protocol.UDP, Protocol.ICMP),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(
         configurations,
         workloadLists,

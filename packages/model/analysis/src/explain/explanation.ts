@@ -3,13 +3,7 @@ import type { ActionName, ModeName, TierName } from "@ringwall/policy";
 
 /** The part of a rule that failed to match a connection. */
 export type MissedCheck =
-  | "disabled"
-  | "direction"
-  | "scope"
-  | "peer"
-  | "protocol"
-  | "port"
-  | "interface";
+  "disabled" | "direction" | "scope" | "peer" | "protocol" | "port" | "interface";
 
 /** One reason why a rule does not match. */
 export interface Miss {

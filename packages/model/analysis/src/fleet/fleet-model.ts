@@ -1,5 +1,4 @@
 import { isIpv6 } from "@ringwall/addresses";
-import { groupBy } from "@ringwall/basics";
 import {
   ALL_PORTS,
   append,
@@ -70,7 +69,7 @@ export class FleetModel {
         return report === undefined ? [] : [[record.id, report]];
       }),
     );
-    this.publishers = groupBy(
+    this.publishers = Map.groupBy(
       records.filter(({ container, publishedPorts }) => container && publishedPorts.length > 0),
       ({ host }) => host,
     );

@@ -1,6 +1,5 @@
 /** Resolves a service's key to the connections that one caller makes to its endpoints. */
 import { isIpv6 } from "@ringwall/addresses";
-import { groupBy } from "@ringwall/basics";
 import type { Configuration, EffectiveWorkload } from "@ringwall/policy";
 import { Protocol, protocolName } from "@ringwall/wire";
 import type { ConnectionQuery, TrafficQuery } from "../explain/connection-paths.ts";
@@ -82,7 +81,7 @@ export class ServiceCalls {
         return some;
       });
     if (calls.length === 0) throw this.#error(`has no endpoint that takes the calls of ${from}`);
-    return [...groupBy(calls, (each) => JSON.stringify(each)).values()].flatMap((same) =>
+    return [...Map.groupBy(calls, (each) => JSON.stringify(each)).values()].flatMap((same) =>
       same.slice(0, 1),
     );
   }

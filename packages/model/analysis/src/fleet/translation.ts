@@ -1,7 +1,6 @@
 /** Resolves a ClusterIP or a route's virtual address to the endpoints that the rules see. */
 
 import { isIpv6 } from "@ringwall/addresses";
-import { groupBy } from "@ringwall/basics";
 import { type Configuration, containsCidr, parseNamedDestination } from "@ringwall/policy";
 import { VIRTUAL_V4_CIDR, VIRTUAL_V6_CIDR } from "@ringwall/routes/virtual-addresses";
 import { protocolName } from "@ringwall/wire";
@@ -48,7 +47,7 @@ export function translate(
   if (usable.length === 0 && found.refusedShare !== undefined)
     throw refuse(found.service, "whose route refuses all calls to this port");
   if (usable.length === 0) throw refuse(found.service, "which has no ready endpoint for this port");
-  const distinct = groupBy(usable, (each) => JSON.stringify(each));
+  const distinct = Map.groupBy(usable, (each) => JSON.stringify(each));
   return { ...found, endpoints: [...distinct.values()].flatMap((same) => same.slice(0, 1)) };
 }
 

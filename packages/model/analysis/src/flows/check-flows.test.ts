@@ -2,7 +2,7 @@ import { create } from "@bufbuild/protobuf";
 import type { Configuration, WorkloadSpec } from "@ringwall/policy";
 import { configurations, workloadLists } from "@ringwall/policy/testing";
 import { FlowAnswer, FlowGapKind, FlowGapSchema, FlowVerdict } from "@ringwall/wire";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { checkFlowsSync, type FlowCheck } from "./check-flows.ts";
 import { FlowTable } from "./flow-table.ts";
@@ -145,8 +145,8 @@ describe("suggested rules", () => {
     protocol: fc.constantFrom(6, 17, 1),
   });
 
-  it("allow every recorded flow when enforced on an empty configuration", () => {
-    fc.assert(
+  it("allow every recorded flow when enforced on an empty configuration", async () => {
+    await fc.assert(
       fc.property(
         configurations,
         workloadLists,

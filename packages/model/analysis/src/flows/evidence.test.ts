@@ -1,5 +1,5 @@
 import { FlowGapKind } from "@ringwall/wire";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { type HostFlowStatus, missingEvidence } from "./evidence.ts";
 import { FlowTable } from "./flow-table.ts";
@@ -88,7 +88,7 @@ describe("flow evidence", () => {
 
   it("has gaps exactly where neither a page nor the host's latest report covers the time", {
     tags: "core",
-  }, () => {
+  }, async () => {
     const minute = fc.integer({ min: 0, max: 3 * 1440 }).map((n) => (TODAY - 2) * DAY_S + n * 60);
     const page = fc.record({
       day: fc.integer({ min: TODAY - 2, max: TODAY }),
@@ -101,7 +101,7 @@ describe("flow evidence", () => {
       untilS: minute,
       heardS: minute,
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(page, { maxLength: 4 }), said, minute, minute, (pages, host, a, b) => {
         const [sinceS, untilS] = [Math.min(a, b), Math.max(a, b)];
         const known = days(

@@ -1,5 +1,4 @@
 import { packetCidr } from "@ringwall/addresses";
-import { groupBy } from "@ringwall/basics";
 import type { RecordingWorkload } from "../connections/recorded-callers.ts";
 
 /** Label values by key. */
@@ -31,7 +30,7 @@ export class FleetIndex {
     const labels = workloads.flatMap((workload) =>
       labelTexts(workload.labels).map((label) => ({ label, workload })),
     );
-    this.#byLabel = groupBy(labels, ({ label }) => label);
+    this.#byLabel = Map.groupBy(labels, ({ label }) => label);
   }
 
   /** Returns a workload's current labels, or undefined if the workload is gone. */
@@ -62,7 +61,7 @@ export class FleetIndex {
   mayHaveWorkloads(cidr: string): boolean {
     if (this.inNetwork(cidr).length > 0) return true;
     const [address, length] = packetCidr(cidr).split("/");
-    this.#guestNetworks ??= groupBy(
+    this.#guestNetworks ??= Map.groupBy(
       this.#workloads.flatMap(({ guestNetworks = [] }) => guestNetworks.map(packetCidr)),
       (network) => network.split("/")[1] ?? "",
     );
@@ -85,7 +84,7 @@ export class FleetIndex {
         network: packetCidr(`${packetCidr(address).split("/")[0]}/${length}`),
       })),
     );
-    return groupBy(members, ({ network }) => network);
+    return Map.groupBy(members, ({ network }) => network);
   }
 }
 

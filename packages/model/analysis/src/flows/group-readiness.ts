@@ -1,4 +1,3 @@
-import { groupBy } from "@ringwall/basics";
 import {
   type Configuration,
   type InventorySpec,
@@ -68,7 +67,7 @@ export function* groupReadiness(input: ReadinessInput): Generator<void, GroupRea
     },
   });
   for (const gap of missing) if (!gaps.has(gap.workload)) gaps.set(gap.workload, gap);
-  return [...groupBy(members, ({ values }) => JSON.stringify(values)).values()]
+  return [...Map.groupBy(members, ({ values }) => JSON.stringify(values)).values()]
     .map((group): GroupReadiness => {
       const flows = group.flatMap(({ id }) => broken.get(id) ?? []);
       const missing = group.flatMap(({ id }) => gaps.get(id) ?? []);

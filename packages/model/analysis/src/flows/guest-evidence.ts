@@ -1,5 +1,4 @@
 import { create } from "@bufbuild/protobuf";
-import { groupBy } from "@ringwall/basics";
 import { type FlowGap, FlowGapKind, FlowGapSchema } from "@ringwall/wire";
 import { type HostFlowStatus, missingEvidence } from "./evidence.ts";
 import type { Span } from "./flow-table.ts";
@@ -19,7 +18,7 @@ export function missingGuestEvidence(
   isRegistered: boolean,
 ): readonly FlowGap[] {
   const ofRuns = days.filter(({ run }) => run !== undefined);
-  const runs = [...groupBy(ofRuns, ({ runS }) => runS)].sort(([a], [b]) => a - b);
+  const runs = [...Map.groupBy(ofRuns, ({ runS }) => runS)].sort(([a], [b]) => a - b);
   const gaps: FlowGap[] = [];
   const addGap = (fromS: number, toS: number, detail: string) => {
     const [from, to] = [Math.max(fromS, span.sinceS), Math.min(toS, span.untilS)];

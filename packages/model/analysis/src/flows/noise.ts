@@ -1,4 +1,3 @@
-import { groupBy } from "@ringwall/basics";
 import { FlowAnswer, Protocol } from "@ringwall/wire";
 import { protocolOf } from "./protocol.ts";
 import type { ObservedFlow } from "./stored-day.ts";
@@ -19,7 +18,7 @@ export function splitNoise(flows: readonly ObservedFlow[]): {
   readonly needed: readonly ObservedFlow[];
   readonly noise: readonly ObservedFlow[];
 } {
-  const bySource = groupBy(flows.filter(isEphemeralTcp), ({ source }) => source.cidr);
+  const bySource = Map.groupBy(flows.filter(isEphemeralTcp), ({ source }) => source.cidr);
   const isRecurring = (flow: ObservedFlow) =>
     isEphemeralTcp(flow) && (bySource.get(flow.source.cidr)?.length ?? 0) > 1;
   const isNoise = (flow: ObservedFlow) =>

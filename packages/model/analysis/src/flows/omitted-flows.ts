@@ -9,10 +9,7 @@ export type RulesetLimit = "other-protocol" | "no-labels" | "workload-prefix";
 
 /** Why a NetworkPolicy cannot allow a flow. */
 export type PolicyLimit =
-  | "unsupported-protocol"
-  | "unlabelled-pod"
-  | "pod-address"
-  | "workload-prefix";
+  "unsupported-protocol" | "unlabelled-pod" | "pod-address" | "workload-prefix";
 
 /** A flow that got no rule. */
 export interface OmittedFlow<Reason = RulesetLimit | PolicyLimit> {

@@ -3,7 +3,6 @@
  * docker-proxy carries it. This gives the container all those calls, once.
  */
 import { isIpv6 } from "@ringwall/addresses";
-import { groupBy } from "@ringwall/basics";
 import {
   type Configuration,
   isWildcardAddress,
@@ -33,7 +32,7 @@ export function withPublishedCalls(
 ): FlowTable {
   const publishers = workloads.filter(({ local }) => local?.publishedPorts.length);
   if (table.direction !== "inbound" || publishers.length === 0) return table;
-  const byHost = groupBy(publishers, ({ host }) => host);
+  const byHost = Map.groupBy(publishers, ({ host }) => host);
   const involved = [...publishers, ...workloads.filter(({ id }) => byHost.has(id))];
   const specs = new Map(involved.map((spec) => [spec.id, spec]));
   const roles = workloadRoles(configuration, involved);
@@ -85,7 +84,7 @@ function withCalls(
 function socketFinder(
   sockets: readonly PublishedSocket[],
 ): (flow: ObservedFlow) => PublishedSocket | undefined {
-  const byPort = groupBy(sockets, ({ hostPort }) => hostPort);
+  const byPort = Map.groupBy(sockets, ({ hostPort }) => hostPort);
   return ({ source, protocol, port }) =>
     byPort
       .get(port)

@@ -1,7 +1,7 @@
 import { matches } from "@ringwall/labels";
 import type { RuleSpec, SelectorSpec } from "@ringwall/policy";
 import { FlowAnswer } from "@ringwall/wire";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import type { Labelled, Labels } from "./fleet-index.ts";
 import { FlowTable } from "./flow-table.ts";
@@ -161,7 +161,7 @@ describe.each([
   const hasLabelsOf = (one: Labelled, other: Labelled) =>
     Object.entries(other.labels).every(([key, value]) => one.labels[key] === value);
 
-  it("allows every flow, stays within the selector, is narrow, and counts its pairs", () => {
+  it("allows every flow, stays within the selector, is narrow, and counts its pairs", async () => {
     const law = fc.property(
       fleets,
       calls,
@@ -213,6 +213,6 @@ describe.each([
         expect(allowed.size).toBe(wanted.length);
       },
     );
-    fc.assert(law, { numRuns });
+    await fc.assert(law, { numRuns });
   });
 });

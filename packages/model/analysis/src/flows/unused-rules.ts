@@ -1,4 +1,3 @@
-import { groupBy } from "@ringwall/basics";
 import { compareBytes } from "@ringwall/byte-order";
 import {
   authoredRuleId,
@@ -87,7 +86,7 @@ export function* unusedRules(fleet: UnusedRulesInput): Generator<void, UnusedRul
   const hasRule = (direction: FlowDirection, workload: string, id: string) =>
     registered.has(workload) &&
     recorded.rulesOf(direction, workload).some(({ authoredId }) => authoredId === id);
-  for (const alike of groupBy(ends, keyOf).values()) {
+  for (const alike of Map.groupBy(ends, keyOf).values()) {
     const [first] = alike;
     if (first === undefined) continue;
     const rules = recorded.rulesOf(first.direction, first.workload);

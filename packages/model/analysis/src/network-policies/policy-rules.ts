@@ -1,4 +1,3 @@
-import { groupBy } from "@ringwall/basics";
 import { compareBytes } from "@ringwall/byte-order";
 import type { FlowDirection } from "../flows/stored-day.ts";
 import type { Application, Applications, LabelSelector } from "./applications.ts";
@@ -79,7 +78,7 @@ export class PolicyRules {
       peer: this.#peerOf(remote, applications),
       ports: sortedValues(ports),
     }));
-    const rules = [...groupBy(grants, ({ ports }) => JSON.stringify(ports)).values()].map(
+    const rules = [...Map.groupBy(grants, ({ ports }) => JSON.stringify(ports)).values()].map(
       (group): PolicyRule => {
         const peers = group.map(({ peer }) => peer);
         return {

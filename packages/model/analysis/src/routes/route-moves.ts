@@ -1,6 +1,5 @@
 /** Previews how a change moves calls between endpoints, and what goes wrong with them. */
 
-import { groupBy } from "@ringwall/basics";
 import {
   type Configuration,
   hasClusterRoutes,
@@ -235,8 +234,8 @@ function isAllDenied({ ports }: ResolvedRoute, denied: readonly DeniedEndpoints[
 
 /** Groups the calls that take the same route before, and the same route after. */
 function groupCalls(calls: readonly Call[]): (readonly [Call, ...Call[]])[] {
-  return [...groupBy(calls, ({ newRoute }) => newRoute).values()]
-    .flatMap((same) => [...groupBy(same, ({ oldRoute }) => oldRoute).values()])
+  return [...Map.groupBy(calls, ({ newRoute }) => newRoute).values()]
+    .flatMap((same) => [...Map.groupBy(same, ({ oldRoute }) => oldRoute).values()])
     .flatMap(([first, ...others]) => (first ? [[first, ...others] as const] : []));
 }
 

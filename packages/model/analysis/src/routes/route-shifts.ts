@@ -1,6 +1,5 @@
 /** Compares the shares of two routes to one service. */
 
-import { groupBy } from "@ringwall/basics";
 import { SERVICE_TAG, type Tags } from "@ringwall/routes";
 import type { ResolvedRoute, RoutedPort } from "./resolved-route.ts";
 import { portText } from "./route-texts.ts";
@@ -52,7 +51,7 @@ export function shiftsOf(was: ResolvedRoute, now: ResolvedRoute): Shift[] {
     name,
     shift: { before: sharesOn(was, name), after: sharesOn(now, name) },
   }));
-  const groups = [...groupBy(each, ({ shift }) => JSON.stringify(shift)).values()];
+  const groups = [...Map.groupBy(each, ({ shift }) => JSON.stringify(shift)).values()];
   return groups.flatMap((same) => {
     const shift = same[0]?.shift;
     if (!shift || JSON.stringify(shift.before) === JSON.stringify(shift.after)) return [];

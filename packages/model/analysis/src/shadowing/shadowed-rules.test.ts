@@ -1,7 +1,7 @@
 import { parseSelector } from "@ringwall/labels";
 import type { Configuration, RuleSpec, RulesetSpec } from "@ringwall/policy";
 import { orderedConfigurations, workloadLists } from "@ringwall/policy/testing";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { connectionChanges } from "../connections/connection-changes.ts";
 import { shadowedRules } from "./shadowed-rules.ts";
@@ -71,7 +71,7 @@ describe("shadowedRules", () => {
     expect(shadowed(baseline, SSH)).toEqual(["guard/rules[0]"]);
   });
 
-  it("reports only rules that can be disabled without changing any connection", () => {
+  it("reports only rules that can be disabled without changing any connection", async () => {
     let reported = 0;
     const property = fc.property(orderedConfigurations, workloadLists, (configuration, list) => {
       const workloads = list.map((each) => ({ ...each, enforced: true }));
@@ -89,7 +89,7 @@ describe("shadowedRules", () => {
         expect([opens, closes, outbound?.opens ?? [], outbound?.closes ?? []].flat()).toEqual([]);
       }
     });
-    fc.assert(property, {
+    await fc.assert(property, {
       numRuns: Number(process.env.ANALYSIS_RUNS ?? 400),
       examples: [[configurationOf([admin("env=prod", DENY), SSH]), []]],
     });

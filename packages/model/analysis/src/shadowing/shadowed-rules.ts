@@ -1,6 +1,5 @@
 /** Finds rules that can never take effect, because an earlier rule matches all that they match. */
 import type { AddressRange } from "@ringwall/addresses";
-import { groupBy } from "@ringwall/basics";
 import type {
   AssembledConfiguration,
   Configuration,
@@ -89,7 +88,7 @@ function wholeRules(
   compiler: RulesetCompiler,
   groupRanges: Map<string, readonly AddressRange[]>,
 ): WholeRule[] {
-  const groups = groupBy(compiler.compile(ruleset), (rule) => rule.origin ?? rule);
+  const groups = Map.groupBy(compiler.compile(ruleset), (rule) => rule.origin ?? rule);
   return [...groups.values()].flatMap((rules) => {
     const [first] = rules;
     if (first === undefined) return [];

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { IGNITION, RINGWALL } from "../profile/profiles.ts";
 import { Content } from "../tree/content.ts";
@@ -8,8 +8,8 @@ import { unifiedDiff } from "./unified-diff.ts";
 describe("lineDiff", () => {
   const lines = fc.array(fc.constantFrom("a", "b", "c", ""), { maxLength: 30 });
 
-  it("contains both inputs in their original order", () => {
-    fc.assert(
+  it("contains both inputs in their original order", async () => {
+    await fc.assert(
       fc.property(lines, lines, (older, newer) => {
         const diff = lineDiff(older, newer);
         const side = (kind: "old" | "new") =>
@@ -20,8 +20,8 @@ describe("lineDiff", () => {
     );
   });
 
-  it("finds no changes between equal texts", () => {
-    fc.assert(
+  it("finds no changes between equal texts", async () => {
+    await fc.assert(
       fc.property(lines, (same) => lineDiff(same, same).every(({ kind }) => kind === "both")),
     );
   });

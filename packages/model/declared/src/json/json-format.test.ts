@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { DeclaredError } from "../errors.ts";
 import { readJson } from "./json-format.ts";
@@ -64,8 +64,8 @@ const anyText = fc.oneof(
 );
 
 describe("readJson", () => {
-  it("accepts what JSON.parse accepts, except duplicate keys and deep nesting", () => {
-    fc.assert(
+  it("accepts what JSON.parse accepts, except duplicate keys and deep nesting", async () => {
+    await fc.assert(
       fc.property(anyText, (text) => {
         if (formatOf(text) !== "invalid") expect(isJson(text)).toBe(true);
         else if (isJson(text)) expect(() => parseJson(text)).toThrow(/duplicate key|nested deeper/);
@@ -74,8 +74,8 @@ describe("readJson", () => {
     );
   });
 
-  it("reports the gateway format exactly when rewriting gives the same text", () => {
-    fc.assert(
+  it("reports the gateway format exactly when rewriting gives the same text", async () => {
+    await fc.assert(
       fc.property(anyText, (text) => {
         const format = formatOf(text);
         if (format === "invalid") return;
@@ -85,8 +85,8 @@ describe("readJson", () => {
     );
   });
 
-  it("round-trips any value through the gateway format", () => {
-    fc.assert(
+  it("round-trips any value through the gateway format", async () => {
+    await fc.assert(
       fc.property(fc.jsonValue({ noUnicodeString: false }), (value) => {
         const text = writeJson(parseJson(JSON.stringify(value)));
         expect(formatOf(text)).toBe("gateway");

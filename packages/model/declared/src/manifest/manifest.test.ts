@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import type { DeclaredError } from "../errors.ts";
 import { IGNITION, RINGWALL } from "../profile/profiles.ts";
@@ -46,7 +46,7 @@ describe("readManifest", () => {
     expect(failure(() => readManifest("__proto__: 1\n")).message).toContain("unknown key");
   });
 
-  it("reads what writeManifest writes, whatever the names", () => {
+  it("reads what writeManifest writes, whatever the names", async () => {
     const name = fc
       .oneof(
         fc.string({ unit: "grapheme", minLength: 1, maxLength: 6 }),
@@ -54,7 +54,7 @@ describe("readManifest", () => {
       )
       .filter((text) => !/[/\\\0]/.test(text) && text !== "." && text !== "..");
     const types = fc.uniqueArray(fc.tuple(name, name).map((parts) => parts.join("/")));
-    fc.assert(
+    await fc.assert(
       fc.property(types, fc.uniqueArray(name), (some, providers) => {
         const read = readManifest(writeManifest(IGNITION, some, providers));
         expect(read.types).toEqual(sortPaths(some));

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { Content } from "../tree/content.ts";
 import { sortPaths } from "../tree/path.ts";
@@ -19,11 +19,11 @@ function withChange(change: object): Content {
 }
 
 describe("a ledger", () => {
-  it("round-trips through writeLedger and readLedger", () => {
+  it("round-trips through writeLedger and readLedger", async () => {
     const path = fc
       .array(fc.constantFrom("a", "b", "é", "\u{1F600}", "\uff5e"), { minLength: 3, maxLength: 5 })
       .map((parts) => parts.join("/"));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.uniqueArray(path), (files) => {
         const written = { ...ledger, files: sortPaths(files) };
         expect(readLedger(writeLedger({ ...written, files }))).toEqual(written);

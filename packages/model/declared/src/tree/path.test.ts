@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { IGNITION } from "../profile/profiles.ts";
 import { collectionPath, repoPath } from "./mapping.ts";
@@ -20,8 +20,8 @@ describe("repoPath", () => {
     "x",
     "é",
   );
-  it("is the inverse of collectionPath", () => {
-    fc.assert(
+  it("is the inverse of collectionPath", async () => {
+    await fc.assert(
       fc.property(fc.array(part, { minLength: 4, maxLength: 6 }), (parts) => {
         const path = parts.join("/");
         expect(collectionPath(IGNITION, repoPath(IGNITION, path) ?? "")).toBe(path);

@@ -1,5 +1,5 @@
 import { EVERY_WORKLOAD, matches } from "@ringwall/labels";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { LabelIndex } from "./label-index.ts";
 
@@ -35,8 +35,8 @@ const step = fc.oneof(
 );
 
 describe("LabelIndex", () => {
-  it("agrees with `matches` after any sequence of holds, releases and sweeps", () => {
-    fc.assert(
+  it("agrees with `matches` after any sequence of holds, releases and sweeps", async () => {
+    await fc.assert(
       fc.property(fc.array(step, { minLength: 40, maxLength: 160 }), (steps) => {
         const index = new LabelIndex();
         const sets = new Map<number, Readonly<Record<string, string>>>();

@@ -90,7 +90,7 @@ export class LabelIndex {
     const items = (from: number, count: number) =>
       Array.from({ length: count }, (_, index) => this.#selectors.at(selector, from + index));
     const clauses: string[][][] = [];
-    for (let at = 0; at < this.#selectors.length(selector); ) {
+    for (let at = 0; at < this.#selectors.length(selector);) {
       const pairs = items(at + 1, this.#selectors.at(selector, at));
       clauses.push(pairs.map((pair) => [this.#pairs.key(pair), this.#pairs.value(pair)]));
       at += 1 + pairs.length;

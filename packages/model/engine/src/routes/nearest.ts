@@ -1,6 +1,5 @@
 /** Follows a Kubernetes Service's `trafficDistribution` within one split. */
 
-import { groupBy } from "@ringwall/basics";
 import { type ClusterServiceSpec, isHostedPod, type WorkloadSpec } from "@ringwall/policy";
 import type { EndpointGroup, Place } from "./endpoint-groups.ts";
 
@@ -49,7 +48,7 @@ export function nearestGroups<Group extends EndpointGroup>(
   near: Place = NOWHERE,
 ): readonly Group[] {
   if (near.node === undefined && near.zone === undefined) return groups;
-  const sockets = groupBy(groups, ({ port, family }) => `${port}/ipv${family}`);
+  const sockets = Map.groupBy(groups, ({ port, family }) => `${port}/ipv${family}`);
   return [...sockets.values()].flatMap((alike) => {
     for (const level of ["node", "zone"] as const) {
       const name = near[level];

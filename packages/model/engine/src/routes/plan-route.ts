@@ -1,6 +1,5 @@
 /** Decides which endpoints a route uses, with which weights, and in which address families. */
 
-import { groupBy } from "@ringwall/basics";
 import { compareBytes } from "@ringwall/byte-order";
 import type { Route, SplitPort } from "@ringwall/routes";
 import { chooseEndpoints, type PortPart } from "./choose-endpoints.ts";
@@ -112,11 +111,11 @@ export function planRoute<Candidate extends CandidateSplit>(
 function byPort(splits: readonly CandidateSplit[]): Map<string, PortPart[]> {
   const parts = splits.flatMap(({ groups: all, level = 0, checks }) =>
     Array.from(
-      groupBy(all, ({ port }) => port),
+      Map.groupBy(all, ({ port }) => port),
       ([port, groups]) => ({ port, level, groups, checks }),
     ),
   );
-  return groupBy(parts, ({ port }) => port);
+  return Map.groupBy(parts, ({ port }) => port);
 }
 
 function partsOf(splits: readonly CandidateSplit[]): PortPart["groups"][] {
@@ -125,7 +124,7 @@ function partsOf(splits: readonly CandidateSplit[]): PortPart["groups"][] {
 
 /** Groups a split's endpoints by the port and family that a connection picks among. */
 function bySocket({ groups }: CandidateSplit): Map<string, EndpointGroup[]> {
-  return groupBy(groups, ({ port, family }) => `${port}/ipv${family}`);
+  return Map.groupBy(groups, ({ port, family }) => `${port}/ipv${family}`);
 }
 
 function hasUnequalWeights(split: CandidateSplit): boolean {
@@ -157,7 +156,7 @@ function divideByWeight<Candidate extends CandidateSplit>(
   const divide = (split: PlannedSplit<Candidate>) =>
     [...bySocket(split)].flatMap(([socket, alike]) => {
       const parts = Array.from(
-        groupBy(alike, ({ weight }) => weight),
+        Map.groupBy(alike, ({ weight }) => weight),
         ([weight, groups]) => ({ weight, groups, sum: weight * countEndpoints(groups) }),
       );
       const whole = parts.reduce((all, { sum }) => all + sum, 0);

@@ -1,5 +1,5 @@
 import { assignVirtualAddresses } from "@ringwall/routes/virtual-addresses";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { VirtualNames } from "./virtual-names.ts";
 
@@ -22,13 +22,13 @@ describe("VirtualNames", () => {
     expect(both?.v4).not.toBe(home?.v4);
   });
 
-  it("agrees with assignVirtualAddresses after any sequence of holds and releases", () => {
+  it("agrees with assignVirtualAddresses after any sequence of holds and releases", async () => {
     const batches = fc.array(
       fc.array(fc.record({ name: fc.constantFrom(...NAMES), hold: fc.boolean() }), {
         maxLength: 4,
       }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(batches, (history) => {
         const names = new VirtualNames();
         const held = new Map<string, number>();

@@ -186,8 +186,7 @@ export class IntLists {
  * Copies `values` into a larger array of at least `needed` items and detaches the old buffer, which
  * must not be read again. Detaching frees the memory at once. Otherwise hundreds of megabytes would
  * pile up and trigger a garbage collection. The array is copied because a new buffer's untouched
- * pages use no memory, whereas a `transfer` to a longer buffer writes all of them. Node 20 lacks
- * `transfer`, so there the garbage collector frees the old buffer.
+ * pages use no memory, whereas a `transfer` to a longer buffer writes all of them.
  */
 export function growArray(
   values: Int32Array<ArrayBuffer>,
@@ -195,6 +194,6 @@ export function growArray(
 ): Int32Array<ArrayBuffer> {
   const longer = new Int32Array(Math.max(needed, values.length * 2));
   longer.set(values);
-  values.buffer.transfer?.(0);
+  values.buffer.transfer(0);
   return longer;
 }

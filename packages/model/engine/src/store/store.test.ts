@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { IntLists } from "./int-lists.ts";
 import { Links } from "./links.ts";
@@ -10,7 +10,7 @@ const value = fc.integer({ min: -5, max: 1_000_000 });
 describe("IntLists", () => {
   it.each(["among items", "in heads"] as const)(
     "behaves like arrays, with single values stored %s",
-    (singles) => {
+    async (singles) => {
       const step = fc.record({
         list: id,
         kind: fc.constantFrom("push", "swapOut", "fill", "clear", "truncate"),
@@ -18,7 +18,7 @@ describe("IntLists", () => {
         at: fc.nat(),
         many: fc.array(value, { maxLength: 20 }),
       });
-      fc.assert(
+      await fc.assert(
         fc.property(fc.array(step, { maxLength: 300 }), (steps) => {
           const lists = new IntLists(singles);
           const model = new Map<number, number[]>();
@@ -52,10 +52,10 @@ describe("IntLists", () => {
 });
 
 describe("SequenceInterner", () => {
-  it("gives equal sequences the same id, also after removals", () => {
+  it("gives equal sequences the same id, also after removals", async () => {
     const sequence = fc.array(fc.integer({ min: 0, max: 3 }), { maxLength: 4 });
     const step = fc.record({ sequence, remove: fc.boolean() });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 400 }), (steps) => {
         const sequences = new SequenceInterner();
         const model = new Map<string, number>();
@@ -85,14 +85,14 @@ describe("SequenceInterner", () => {
 });
 
 describe("Links", () => {
-  it("reads the same relation from both sides", () => {
+  it("reads the same relation from both sides", async () => {
     const small = fc.integer({ min: 0, max: 12 });
     const step = fc.record({
       kind: fc.constantFrom("link", "link", "link", "dropLeft", "dropRight"),
       left: small,
       right: small,
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 200 }), (steps) => {
         const links = new Links();
         let model: (readonly [number, number])[] = [];

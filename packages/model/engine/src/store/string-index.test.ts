@@ -1,14 +1,14 @@
 import { hash } from "node:crypto";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { StringIndex } from "./string-index.ts";
 
 const textOf = (index: number): string => hash("sha256", String(index), "hex");
 
 describe("StringIndex", () => {
-  it("agrees with a Set after any sequence of additions and removals", () => {
+  it("agrees with a Set after any sequence of additions and removals", async () => {
     const toggles = fc.array(fc.nat(400), { maxLength: 1_000 });
-    fc.assert(
+    await fc.assert(
       fc.property(toggles, (indexes) => {
         const table = new StringIndex({ textOf, hashed: 2 });
         const known = new Set<number>();

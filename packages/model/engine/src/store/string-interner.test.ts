@@ -1,6 +1,6 @@
 import { packetCidr } from "@ringwall/addresses";
 import { compareBytes } from "@ringwall/byte-order";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { sortStringIds } from "./sort-strings.ts";
 import { StringInterner } from "./string-interner.ts";
@@ -20,8 +20,8 @@ const text = fc.oneof(
 );
 
 describe("StringInterner", () => {
-  it("interns equal strings under one id, returns them and compares them in byte order", () => {
-    fc.assert(
+  it("interns equal strings under one id, returns them and compares them in byte order", async () => {
+    await fc.assert(
       fc.property(fc.array(text, { maxLength: 30 }), (texts) => {
         const table = new StringInterner();
         const ids = texts.map((each) => table.hold(each));
@@ -42,8 +42,8 @@ describe("StringInterner", () => {
     );
   });
 
-  it("interns peers in their canonical form", () => {
-    fc.assert(
+  it("interns peers in their canonical form", async () => {
+    await fc.assert(
       fc.property(text, (each) => {
         const table = new StringInterner();
         expect(table.text(table.holdCidr(each))).toBe(packetCidr(each));
@@ -51,8 +51,8 @@ describe("StringInterner", () => {
     );
   });
 
-  it("sweeps exactly the strings that are no longer held", () => {
-    fc.assert(
+  it("sweeps exactly the strings that are no longer held", async () => {
+    await fc.assert(
       fc.property(fc.uniqueArray(text, { maxLength: 200 }), fc.nat(), (texts, seed) => {
         const table = new StringInterner();
         const ids = texts.map((each) => table.hold(each));

@@ -2,7 +2,7 @@ import { createHash } from "node:crypto";
 import { create, toBinary } from "@bufbuild/protobuf";
 import { peerSet, WireWriter } from "@ringwall/rendered";
 import { PeerSetSchema, toHex } from "@ringwall/wire";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { StringInterner } from "./string-interner.ts";
 import { StringSets } from "./string-sets.ts";
@@ -27,9 +27,9 @@ function digestOf(texts: readonly string[]): string {
 describe("StringSets", () => {
   it.each([0, 990])(
     "tracks toggles, replacements and the previous state, among %i other members",
-    (others) => {
+    async (others) => {
       const fixed = Array.from({ length: others }, (_, n) => `11.0.${n >> 8}.${n & 255}/32`);
-      fc.assert(
+      await fc.assert(
         fc.property(fc.array(fc.tuple(peers, fc.boolean()), { minLength: 1 }), (states) => {
           const table = new StringInterner();
           const sets = new StringSets({ type: 1, texts: table, writer: new WireWriter() });

@@ -1,4 +1,3 @@
-import { groupBy } from "@ringwall/basics";
 import type { SelectorSpec } from "@ringwall/policy";
 import { isObject } from "../workloads/json.ts";
 import { mapLabelKey, mapLabelValue } from "../workloads/pod-labels.ts";
@@ -44,7 +43,7 @@ function readRequirement(value: unknown): Requirement {
  */
 export function mergeRequirements(requirements: readonly Requirement[]): SelectorSpec | undefined {
   const terms: [string, string[]][] = [];
-  for (const [key, group] of groupBy(requirements, (requirement) => requirement.key)) {
+  for (const [key, group] of Map.groupBy(requirements, (requirement) => requirement.key)) {
     const listsOf = (operator: Requirement["operator"]) =>
       group.filter((each) => each.operator === operator).map(({ values }) => values);
     const allowed = listsOf("In");

@@ -1,4 +1,3 @@
-import { groupBy } from "@ringwall/basics";
 import { diffLists, type RulesetSpec } from "@ringwall/policy";
 import { memoize } from "@ringwall/wire";
 import type { Pod } from "../workloads/pod.ts";
@@ -205,7 +204,7 @@ export class PolicyModel {
       policies.flatMap(({ title, reference }) => (reference ? [[title, reference] as const] : [])),
     );
     const problems: PolicyProblem[] = [];
-    for (const [name, own] of groupBy(all, ({ namespace }) => namespace)) {
+    for (const [name, own] of Map.groupBy(all, ({ namespace }) => namespace)) {
       if (name === undefined || !crowded.has(name)) continue;
       const { title } = own.reduce((a, b) => (b.bytes > a.bytes ? b : a));
       const limit = large.has(name) ? `${maxBytes} bytes` : `${maxRulesets} rulesets`;
@@ -251,7 +250,7 @@ function crowdedNamespaces(
   const crowded: string[] = [];
   let excess = sizeOf(policies) - limit;
   if (excess <= 0) return crowded;
-  const sizes = [...groupBy(policies, ({ namespace }) => namespace)].map(([name, own]) => ({
+  const sizes = [...Map.groupBy(policies, ({ namespace }) => namespace)].map(([name, own]) => ({
     name,
     size: sizeOf(own),
   }));

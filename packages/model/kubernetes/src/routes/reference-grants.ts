@@ -1,4 +1,3 @@
-import { groupBy } from "@ringwall/basics";
 import { memoize } from "@ringwall/wire";
 import { attempt, readFields, readList, UntranslatableError } from "../policies/fields.ts";
 import type { Json } from "../workloads/json.ts";
@@ -20,7 +19,7 @@ export class ReferenceGrants {
   /** Ignores objects of other kinds. */
   constructor(objects: readonly Json[]) {
     const grants = objects.filter(({ kind }) => kind === "ReferenceGrant");
-    this.#permissions = groupBy(grants.flatMap(permissionsOf), ({ key }) => key);
+    this.#permissions = Map.groupBy(grants.flatMap(permissionsOf), ({ key }) => key);
   }
 
   /** True if a route may send calls to a Service, given as `namespace/name`, in another namespace. */

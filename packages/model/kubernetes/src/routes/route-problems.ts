@@ -1,4 +1,3 @@
-import { groupBy } from "@ringwall/basics";
 import { memoize } from "@ringwall/wire";
 import type { RouteObject } from "./read-route.ts";
 import { type Failure, fail } from "./resolve-refs.ts";
@@ -16,7 +15,7 @@ const LACKS_GROUP = fail("NoMatchingParent", 'a parentRef to a Service needs gro
  * has its first problem in a shortened list.
  */
 export function routeProblems(verdicts: readonly RouteVerdict[]): RouteProblem[] {
-  const byNamespace = groupBy(verdicts.flatMap(problemsOf), ({ route }) => route.namespace);
+  const byNamespace = Map.groupBy(verdicts.flatMap(problemsOf), ({ route }) => route.namespace);
   const problems: RouteProblem[] = [];
   for (let lists = [...byNamespace.values()], turn = 0; lists.length > 0; turn++) {
     lists = lists.filter(({ length }) => length > turn);

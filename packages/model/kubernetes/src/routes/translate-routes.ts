@@ -1,6 +1,5 @@
 /** Translates the Gateway API's routes whose parent is a Service into followed routes. */
 
-import { groupBy } from "@ringwall/basics";
 import { followedRoute, type RouteSpec } from "@ringwall/policy";
 import { memoize } from "@ringwall/wire";
 import { UntranslatableError } from "../policies/fields.ts";
@@ -102,7 +101,7 @@ export function translateRoutes(
   );
   const admitted = claims.filter((claim) => !excess.has(claim));
   return {
-    routes: Array.from(groupBy(admitted, audienceOf).values(), routeOf).flat(),
+    routes: Array.from(Map.groupBy(admitted, audienceOf).values(), routeOf).flat(),
     verdicts: verdicts.concat(surplus),
   };
 }
@@ -183,7 +182,7 @@ class Attacher {
     if (route.serviceParents.length === 0) return [];
     if (refs instanceof UntranslatableError) return fail("UnsupportedValue", refs.message);
     return Array.from(
-      groupBy(refs.parents, ({ service }) => service),
+      Map.groupBy(refs.parents, ({ service }) => service),
       ([service, parents]) => {
         const backends = refs.backends.map((ref) =>
           resolveBackend(route, service, ref, this.#services, this.#grants),
@@ -258,7 +257,7 @@ function routeOf(attachments: readonly Attachment[]): RouteSpec[] {
 function splitsOf({ route, service, ports, backends }: Attachment): RouteSpec["split"] {
   const none = { service, port: undefined, weight: 0, failure: NO_BACKENDS };
   // A backend that is listed twice gets the sum of its weights.
-  const distinct = groupBy<string, Pick<Backend, keyof typeof none>>(
+  const distinct = Map.groupBy<string, Pick<Backend, keyof typeof none>>(
     backends.length === 0 ? [none] : backends,
     (each) => `${each.service} ${each.port} ${each.failure?.reason}`,
   );

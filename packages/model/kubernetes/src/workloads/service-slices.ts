@@ -1,4 +1,3 @@
-import { groupBy } from "@ringwall/basics";
 import type { ClusterServiceSpec, EndpointSliceSpec } from "@ringwall/policy";
 import { canonicalAddress, type EndpointSlice, readEndpointSlice } from "./endpoint-slice.ts";
 import { asObject } from "./json.ts";
@@ -31,11 +30,11 @@ export class ServiceSlices {
 
   /** Returns what routes need to know of all the cluster's Services. */
   describe(services: readonly Service[]): ClusterServiceSpec[] {
-    const byService = groupBy([...(this.#slices?.values() ?? [])], ({ service }) => service);
+    const byService = Map.groupBy([...(this.#slices?.values() ?? [])], ({ service }) => service);
     const served = services.filter(({ routing }) => byService.has(routing.name));
     const clusterIps = new Set(services.flatMap((each) => each.clusterIps.map(canonicalAddress)));
     const described = new Map<Service, ClusterServiceSpec>();
-    for (const own of groupBy(served, ({ namespace }) => namespace).values()) {
+    for (const own of Map.groupBy(served, ({ namespace }) => namespace).values()) {
       const sized = own.map((service) => {
         const slices = byService.get(service.routing.name) ?? [];
         return { service, slices, size: slices.reduce((sum, each) => sum + each.characters, 0) };

@@ -1,4 +1,3 @@
-import { groupBy } from "@ringwall/basics";
 import { isWorkloadId } from "@ringwall/wire";
 import type { InventorySpec } from "../model.ts";
 import { isQuarantineLabel } from "../quarantine/labels.ts";
@@ -39,7 +38,7 @@ function checkUnit(unit: InventorySpec, prefix: string, note: AddFinding): void 
   }
   if (unit.selector !== undefined) checkSelector(unit.selector, `${prefix}.selector`, note);
   // A quarantine's marks are checked apart, so that they fit into a unit with the most labels.
-  const parts = groupBy(Object.entries(unit.labels ?? {}), ([key]) => isQuarantineLabel(key));
+  const parts = Map.groupBy(Object.entries(unit.labels ?? {}), ([key]) => isQuarantineLabel(key));
   for (const part of parts.values())
     checkLabels(Object.fromEntries(part), `${prefix}.labels`, note);
   if (unit.mode !== undefined && !MODES.has(unit.mode)) {

@@ -1,6 +1,5 @@
 /** Finds the namespaces in which no rule could restrict a new pod. Any doubt closes a namespace. */
 
-import { groupBy } from "@ringwall/basics";
 import { hasPositiveTerm, type SelectorTerm, selectorTerms } from "@ringwall/labels";
 import type { NewPodDecision } from "@ringwall/rendered/decide";
 import { memoize } from "@ringwall/wire";
@@ -115,7 +114,7 @@ export class NewPodDecider {
 const readInventory = memoize((inventory: readonly InventorySpec[]) => {
   const selectingUnits = new NamespaceIndex<InventorySpec>();
   for (const unit of inventory) if (unit.selector) selectingUnits.add(unit.selector, unit);
-  const ownUnits = groupBy(inventory, ({ workload }) => workload && idPrefix(workload));
+  const ownUnits = Map.groupBy(inventory, ({ workload }) => workload && idPrefix(workload));
   const effectOn = (namespace: string): InventoryEffect => {
     const own = ownUnits.get(idPrefix(namespace)) ?? [];
     const ownKeys = keysSetBy(own);

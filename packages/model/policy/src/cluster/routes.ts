@@ -1,6 +1,5 @@
 /** The routes that are translated from a cluster's Gateway API routes, as they are stored and merged. */
 import { hash } from "node:crypto";
-import { groupBy } from "@ringwall/basics";
 import { routeName, SERVICE_TAG, serviceOf, WILDCARD } from "@ringwall/routes";
 import { type FollowedRoutes, memoize } from "@ringwall/wire";
 import type { Configuration, RouteSpec } from "../model.ts";
@@ -58,14 +57,16 @@ export function routePages(routes: readonly RouteSpec[]): StoredRuleset[] {
   const sorted = routes.toSorted((a, b) => (routeName(a) < routeName(b) ? -1 : 1));
   const pageOf = (route: RouteSpec) =>
     Number.parseInt(hash("sha256", routeName(route), "hex").slice(0, 2), 16) % PAGES;
-  return [...groupBy(sorted, pageOf).values()].flatMap((own) => {
+  return [...Map.groupBy(sorted, pageOf).values()].flatMap((own) => {
     let end = 0;
     const partOf = (text: string) => {
       end += text.length;
       return Math.floor((end - text.length) / PAGE_CHARACTERS);
     };
     const texts = own.map((route) => JSON.stringify(route));
-    return Array.from(groupBy(texts, partOf).values(), (part) => storedText(`[${part.join()}]`));
+    return Array.from(Map.groupBy(texts, partOf).values(), (part) =>
+      storedText(`[${part.join()}]`),
+    );
   });
 }
 

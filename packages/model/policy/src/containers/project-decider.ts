@@ -1,4 +1,3 @@
-import { groupBy } from "@ringwall/basics";
 import { matches, selectorTerms } from "@ringwall/labels";
 import type { AdmittedProject, AdmittedProjects } from "@ringwall/rendered/decide";
 import type { Configuration, SelectorSpec } from "../model.ts";
@@ -19,7 +18,7 @@ export class ProjectDecider {
     const enforcing = inventory.filter(({ mode }) => mode === "enforced");
     this.#selectors = enforcing.flatMap(({ selector }) => (selector ? [selector] : []));
     const ids = enforcing.flatMap(({ workload }) => (workload?.includes("_") ? [workload] : []));
-    this.#idsByHost = groupBy(ids, (id) => id.split("_").at(-1));
+    this.#idsByHost = Map.groupBy(ids, (id) => id.split("_").at(-1));
   }
 
   /**
@@ -29,7 +28,7 @@ export class ProjectDecider {
   decide(host: string, grants: Grants, enforced: ReadonlySet<string>): AdmittedProjects {
     const projects = new Map<string, AdmittedProject>();
     for (const project of enforced) projects.set(project, { isEnforced: true, isWithdrawn: true });
-    for (const [project, own] of groupBy(grants, (grant) => grant.project)) {
+    for (const [project, own] of Map.groupBy(grants, (grant) => grant.project)) {
       const isEnforced = enforced.has(project) || this.#mayEnforce(host, project, own);
       const namespace = grantedNamespace(own);
       projects.set(project, { isEnforced, ...(namespace !== "" && { namespace }) });

@@ -1,5 +1,5 @@
 import { containsCidr } from "@ringwall/addresses";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { admitTree } from "../admission/admit.ts";
 import { authoredRuleId } from "../rule-id.ts";
@@ -84,11 +84,11 @@ it("a connection test takes a netmask and a port range, but only one prefix", ()
   expect(read("10.0.0.1-10.0.0.2").findings).toMatchObject([{ rule: "test-party" }]);
 });
 
-it("a range covers each of its addresses once, and no other", () => {
+it("a range covers each of its addresses once, and no other", async () => {
   const address = (value: number) =>
     [24, 16, 8, 0].map((shift) => (value >>> shift) & 255).join(".");
   const value = fc.integer({ min: 0, max: 2 ** 32 - 1 });
-  fc.assert(
+  await fc.assert(
     fc.property(value, value, value, (a, b, other) => {
       const [first, last] = [Math.min(a, b), Math.max(a, b)];
       const text = `kind: AddressGroup\nname: a\ncidrs: ${address(first)}-${address(last)}`;

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import type { InventorySpec, WorkloadSpec } from "../model.ts";
 import { configurations, workloadLists } from "../testing/fleet-arbitrary.ts";
@@ -90,8 +90,8 @@ describe("effectiveWorkloads", () => {
 });
 
 describe("workloadRoles", () => {
-  it("returns the same labels and mode as effectiveWorkloads", () => {
-    fc.assert(
+  it("returns the same labels and mode as effectiveWorkloads", async () => {
+    await fc.assert(
       fc.property(configurations, workloadLists, (configuration, workloads) => {
         const full = effectiveWorkloads(configuration, workloads);
         expect(workloadRoles(configuration, workloads)).toEqual(

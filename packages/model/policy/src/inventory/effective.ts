@@ -1,4 +1,3 @@
-import { groupBy } from "@ringwall/basics";
 import { compareBytes } from "@ringwall/byte-order";
 import { matches } from "@ringwall/labels";
 import { callerInbounds, clusterOutbounds, clusterRoutesOf } from "@ringwall/routes";
@@ -90,7 +89,7 @@ export function indexInventory(
   }
   const selecting = sorted.filter((unit) => unit.workload === undefined);
   const clusterRoutes = clusterRoutesOf(configuration.routes).filter(({ followed }) => !followed);
-  const containers = groupBy(sortedContainers(configuration), ({ project }) => project);
+  const containers = Map.groupBy(sortedContainers(configuration), ({ project }) => project);
   return { own, selecting, clusterRoutes, containers, findHost };
 }
 

@@ -5,10 +5,7 @@ import { findQuarantines, hasStandardRulesets, type Quarantine } from "./ruleset
 
 /** Why routes do not use an address at which a workload serves. */
 export type EndpointExclusion =
-  | "quarantined"
-  | "host-quarantined"
-  | "address-quarantined"
-  | "container-bridge";
+  "quarantined" | "host-quarantined" | "address-quarantined" | "container-bridge";
 
 /** Returns a configuration's quarantines, without the rulesets that are merely named like one. */
 export function standardQuarantines(configuration: Configuration): Quarantine[] {

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { Configuration, WorkloadSpec } from "../model.ts";
 
 /** Generators of small random fleets for tests. Selectors, names and addresses often collide. */

@@ -4,7 +4,7 @@
  * prefixes so that several rules often match one packet.
  */
 import { EVERY_WORKLOAD } from "@ringwall/labels";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type {
   Configuration,
   EntrySpec,

@@ -96,7 +96,7 @@ async function verify(
   const blocks: Block[] = [];
   const lastSequences = new Map<string, number>();
   let previous = await readFirstLine(source);
-  for (let start = previous.length; ; ) {
+  for (let start = previous.length; ;) {
     job.signal.throwIfAborted();
     job.progress("verifying the archive", start / source.size);
     const header = await read(source, start, BLOCK_HEADER_BYTES);
@@ -149,7 +149,7 @@ async function readContent(source: Source, block: Block): Promise<Buffer> {
 
 async function read(source: Source, start: number, length: number): Promise<Buffer> {
   const bytes = Buffer.alloc(length);
-  for (let done = 0; done < length; ) {
+  for (let done = 0; done < length;) {
     const { bytesRead } = await source.file
       .read(bytes, done, length - done, start + done)
       .catch((error: unknown) => {

@@ -97,7 +97,7 @@ export function encodeRecord({
 
 /** Decodes the records of a block. Throws RangeError if one is cut short. */
 export function* decodeRecords(bytes: Buffer): Generator<ArchivedRecord> {
-  for (let start = 0; start < bytes.length; ) {
+  for (let start = 0; start < bytes.length;) {
     const subject = start + RECORD_HEADER_BYTES;
     const headers = subject + bytes.readUInt32BE(start + 12);
     const payload = headers + bytes.readUInt32BE(start + 16);

@@ -2,7 +2,6 @@ import { randomBytes } from "node:crypto";
 import { readdir, readFile, stat, writeFile } from "node:fs/promises";
 import { dirname } from "node:path";
 import { headers } from "@nats-io/nats-core";
-import { deferred } from "@ringwall/basics";
 import { ensureTopology } from "@ringwall/bus";
 import { creationTime } from "@ringwall/bus/store";
 import { names } from "@ringwall/streams";
@@ -115,7 +114,7 @@ it("never ends a stream before one that refers to it", async () => {
 it("keeps a workload whose record is replaced before the backup has read it", async () => {
   const { consumers } = source.bus.jsm;
   const add = consumers.add.bind(consumers);
-  const replaced = deferred<void>();
+  const replaced = Promise.withResolvers<void>();
   consumers.add = async (stream, config) => {
     if (stream === NAMES.stream("REGISTRY")) await replaced.promise;
     return add(stream, config);

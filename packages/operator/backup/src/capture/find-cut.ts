@@ -15,7 +15,7 @@ const DEADLINE_MS = 600_000;
  * have applied.
  */
 export async function findCut(copies: readonly StreamCopy[]): Promise<StreamCut[]> {
-  for (const deadlineMs = performance.now() + DEADLINE_MS; performance.now() < deadlineMs; ) {
+  for (const deadlineMs = performance.now() + DEADLINE_MS; performance.now() < deadlineMs;) {
     for (const copy of copies) copy.forgetGaps();
     const starts = await Promise.all(
       copies.map(async (copy) => [copy, await copy.readFirstSequences()] as const),

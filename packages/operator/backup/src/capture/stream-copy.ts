@@ -107,7 +107,7 @@ export class StreamCopy {
 
   /** Waits until every record up to `sequence` is copied or known to be deleted. */
   async reach(sequence: number): Promise<void> {
-    for (let movedMs = performance.now(); ; ) {
+    for (let movedMs = performance.now(); ;) {
       this.#job.signal.throwIfAborted();
       this.#writer.throwIfFailed();
       if (this.#failure !== undefined) throw this.#failure;

@@ -14,7 +14,7 @@ const POLL_MS = 50;
 export async function awaitReplicas(bus: Bus, stream: StreamName, job: Job): Promise<void> {
   const name = bus.names.stream(stream);
   const counts = new Map<string | undefined, number>();
-  for (let movedMs = performance.now(); performance.now() - movedMs < PATIENCE_MS; ) {
+  for (let movedMs = performance.now(); performance.now() - movedMs < PATIENCE_MS;) {
     const { cluster, config, state } = await withRetry(job, () => leaderInfo(bus, name));
     const complete = (cluster?.replicas ?? []).filter(
       (replica) => replica.current && (counts.get(replica.name) ?? 0) >= state.messages,

@@ -73,7 +73,7 @@ export class TestStore implements AsyncDisposable {
   /** Returns the payloads of a stream, in order. */
   async values(stream: StreamName): Promise<string[]> {
     const values: string[] = [];
-    for (let seq = 1; ; ) {
+    for (let seq = 1; ;) {
       const query = { seq, next_by_subj: ">" };
       const message = await this.bus.jsm.streams.getMessage(this.bus.names.stream(stream), query);
       if (message === null) return values;

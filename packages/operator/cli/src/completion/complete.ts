@@ -15,8 +15,7 @@ export interface Candidate {
 
 /** Candidates for the word `current`, or `files` if the shell should complete file names. */
 export type Completion =
-  | "files"
-  | { readonly current: string; readonly candidates: readonly Candidate[] };
+  "files" | { readonly current: string; readonly candidates: readonly Candidate[] };
 
 type ValueKind = "files" | "ids" | "labels" | "keys";
 

@@ -1,4 +1,3 @@
-import { groupBy } from "@ringwall/basics";
 import { count, listWorkloads, type Operator } from "@ringwall/client";
 import { NetworkReader, NO_NETWORK } from "@ringwall/host-network";
 import { ENABLE_NRI, fleetPoolChecks, WITHOUT_NRI } from "@ringwall/host-setup";
@@ -77,7 +76,7 @@ function containerNoteChecks(statuses: readonly WorkloadStatus[]): readonly Chec
   const notes = statuses
     .filter(({ state }) => state !== AgentState.OFFLINE)
     .flatMap(({ workload, containerNotes }) => containerNotes.map((note) => ({ workload, note })));
-  return [...groupBy(notes, ({ note }) => note.kind)].map(([kind, hosts]) => {
+  return [...Map.groupBy(notes, ({ note }) => note.kind)].map(([kind, hosts]) => {
     const shown = hosts
       .slice(0, MAX_LISTED)
       .map((each) => `${each.workload}: ${noteNames(each.note)}`);

@@ -1,7 +1,6 @@
 /** Checks the nodes of the cluster that the control plane runs in. */
 
 import { packetCidr } from "@ringwall/addresses";
-import { groupBy } from "@ringwall/basics";
 import { count, findClosedToNewNodes } from "@ringwall/client";
 import { type Check, fail, listed, ok, warn } from "@ringwall/host-setup/check";
 import { nodeWorkloadId } from "@ringwall/kubernetes";
@@ -95,14 +94,16 @@ function forgeryChecks(records: readonly WorkloadRecord[]): Check[] {
   const enforcing = new Set(
     records.filter(({ enforced, hostNetwork }) => enforced && !hostNetwork).map(({ node }) => node),
   );
-  return [...groupBy(unchecked, ({ node }) => enforcing.has(node))].map(([hasEnforced, pods]) => {
-    const ids = pods.map(({ id }) => id);
-    const found = `${count(ids.length, "pod")} can forge another's address: ${listed(ids)}`;
-    const step = hasEnforced
-      ? "upgrade their nodes' agents"
-      : "enforce a pod on each of their nodes";
-    return warn(BRIDGED_PODS, found, `${step}; see docs/kubernetes/nodes.md#forged-addresses`);
-  });
+  return [...Map.groupBy(unchecked, ({ node }) => enforcing.has(node))].map(
+    ([hasEnforced, pods]) => {
+      const ids = pods.map(({ id }) => id);
+      const found = `${count(ids.length, "pod")} can forge another's address: ${listed(ids)}`;
+      const step = hasEnforced
+        ? "upgrade their nodes' agents"
+        : "enforce a pod on each of their nodes";
+      return warn(BRIDGED_PODS, found, `${step}; see docs/kubernetes/nodes.md#forged-addresses`);
+    },
+  );
 }
 
 function liesIn(address: string, prefix: string): boolean {

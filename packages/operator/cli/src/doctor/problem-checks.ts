@@ -1,5 +1,4 @@
 /** Formats the catalogue's problems as checks. */
-import { groupBy } from "@ringwall/basics";
 import { type Check, MAX_LISTED } from "@ringwall/host-setup/check";
 import { type Facts, findProblems, isCritical, type Problem } from "@ringwall/problems";
 import {
@@ -19,7 +18,7 @@ export function problemChecks(facts: Facts): Check[] {
  * a place follow.
  */
 export function withProblems(checks: readonly Check[], problems: readonly Problem[]): Check[] {
-  const bySubject = groupBy(toChecks(problems), ({ subject }) => subject);
+  const bySubject = Map.groupBy(toChecks(problems), ({ subject }) => subject);
   const placed = new Set<string>();
   const merged = checks.flatMap((check) => {
     const found = bySubject.get(check.subject);
@@ -36,7 +35,7 @@ export function withProblems(checks: readonly Check[], problems: readonly Proble
 }
 
 function toChecks(problems: readonly Problem[]): Check[] {
-  return [...groupBy(problems, ({ type }) => type).values()].flatMap((found) => {
+  return [...Map.groupBy(problems, ({ type }) => type).values()].flatMap((found) => {
     const groups = groupProblems(found);
     const rest = found.some(isCritical) ? [] : groups.splice(MAX_LISTED);
     const checks = groups.map(toCheck);

@@ -1,5 +1,4 @@
 /** Checks that no pod can start on a rebooted node before its agent has loaded the rules. */
-import { groupBy } from "@ringwall/basics";
 import { count } from "@ringwall/client";
 import { type Check, listed, ok, warn } from "@ringwall/host-setup/check";
 import { NODE_LABEL_PREFIX, nodeWorkloadId } from "@ringwall/kubernetes";
@@ -64,7 +63,7 @@ export function rebootChecks(
   if (findings.length === 0) return [];
   const open = findings.filter((finding) => finding.kind === "open");
   if (open.length > 0) {
-    return [...groupBy(open, ({ reason, todo }) => reason + todo).values()].map((group) => {
+    return [...Map.groupBy(open, ({ reason, todo }) => reason + todo).values()].map((group) => {
       const { reason = "", todo = "" } = group[0] ?? {};
       const found = `open after a reboot of ${listed(group.map(({ id }) => id))}: ${reason}`;
       return warn(SUBJECT, found, `${todo}; see ${GUIDE}`);

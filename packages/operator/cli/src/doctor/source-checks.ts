@@ -1,5 +1,4 @@
 /** Reports what the hosts' source checks have dropped, where they fall short, and the guests that skip them. */
-import { groupBy } from "@ringwall/basics";
 import { type Check, listed, MAX_LISTED, ok, warn } from "@ringwall/host-setup/check";
 import {
   describeSourceDrops,
@@ -18,7 +17,7 @@ export function sourceChecks(statuses: readonly WorkloadStatus[]): Check[] {
       drops,
     })),
   );
-  const byKind = groupBy(
+  const byKind = Map.groupBy(
     all.sort((a, b) => Number(b.drops.packets - a.drops.packets)),
     ({ drops }) => drops.kind,
   );
@@ -39,7 +38,7 @@ export function sourceChecks(statuses: readonly WorkloadStatus[]): Check[] {
           `quarantine the sender, or exempt it if it is a router; see ${GUIDE}`,
         );
   });
-  const exempt = [...groupBy(statuses, ({ facts }) => readHostFacts(facts).anySource)]
+  const exempt = [...Map.groupBy(statuses, ({ facts }) => readHostFacts(facts).anySource)]
     .filter(([guests]) => guests !== "")
     .slice(0, MAX_LISTED)
     .map(([guests, hosts]) =>

@@ -1,5 +1,5 @@
 import { PRIVATE_NETWORKS } from "@ringwall/addresses";
-import { abbreviateLines, groupBy } from "@ringwall/basics";
+import { abbreviateLines } from "@ringwall/basics";
 import type {
   NetworkPolicy,
   OmittedFlow,
@@ -120,7 +120,7 @@ export function policyNoteLines({
   return [
     ...omittedLines(omitted),
     ...section(AMBIGUOUS_HEADING, ambiguous.map(flowText)),
-    ...[...groupBy(skipped, ({ reason }) => reason)].flatMap(([reason, pods]) =>
+    ...[...Map.groupBy(skipped, ({ reason }) => reason)].flatMap(([reason, pods]) =>
       section(
         SKIPPED_HEADINGS[reason],
         pods.map(({ workload }) => workload),
@@ -131,7 +131,7 @@ export function policyNoteLines({
 
 /** Lists the flows that got no rule, by reason. */
 function omittedLines(omitted: readonly LeftOut[]): readonly string[] {
-  return [...groupBy(omitted, ({ reason }) => reason)].flatMap(([reason, flows]) => {
+  return [...Map.groupBy(omitted, ({ reason }) => reason)].flatMap(([reason, flows]) => {
     const lines = section(HEADINGS[reason], flows.map(flowText));
     if (reason === "container-address")
       return [...lines, ...foldLine(`  ${POOL_REMEDY}`, HINT_COLUMNS, 0)];

@@ -1,4 +1,3 @@
-import { groupBy } from "@ringwall/basics";
 import { formatIdList } from "@ringwall/client";
 import type { Problem } from "@ringwall/problems";
 
@@ -10,7 +9,7 @@ export interface ProblemGroup {
 
 /** Groups problems in their order. */
 export function groupProblems(problems: readonly Problem[]): ProblemGroup[] {
-  const groups = groupBy(problems, ({ name, text, details, remedy, component }) =>
+  const groups = Map.groupBy(problems, ({ name, text, details, remedy, component }) =>
     JSON.stringify([name, text, details, remedy, component]),
   );
   return [...groups.values()].flatMap(([first, ...others]) => {

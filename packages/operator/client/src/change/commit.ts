@@ -56,7 +56,7 @@ export async function submit(
 ): Promise<CommitOutcome> {
   await checkLaterCommits(operator, change, weakened);
   let outcome = await append(operator, change, weakened.slice(0, WEAKENED_PER_COMMIT));
-  for (let at = WEAKENED_PER_COMMIT; at < weakened.length && !change.dryRun; ) {
+  for (let at = WEAKENED_PER_COMMIT; at < weakened.length && !change.dryRun;) {
     if (outcome.kind !== "accepted") return outcome;
     const { inputs } = outcome.commit;
     const head = create(CommitSummarySchema, inputs === undefined ? {} : { inputs });

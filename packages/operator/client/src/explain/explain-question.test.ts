@@ -18,7 +18,7 @@ import {
   WorkloadSource,
   WorkloadStatusSchema,
 } from "@ringwall/wire";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { draftFor } from "./draft.ts";
 import { explainQuestion, parseQuestion } from "./explain-question.ts";
@@ -413,7 +413,7 @@ describe("on random policies", { timeout: 600_000 }, () => {
   const lacking = ({ connections }: ReturnType<typeof explainQuestion>) =>
     connections.filter(({ verdict }) => LACKING.includes(verdict.by));
 
-  it("without a port, the class of each port has that port's verdict", () => {
+  it("without a port, the class of each port has that port's verdict", async () => {
     const TRAFFIC = [0, 22, 23, 53, 80, 443, 8000, 8005, 65_535].flatMap((port) =>
       [Protocol.TCP, Protocol.UDP].map((protocol) => ({ protocol, port })),
     );
@@ -421,7 +421,7 @@ describe("on random policies", { timeout: 600_000 }, () => {
       ...[47, 50, 89].map((number) => ({ protocol: parseProtocol(`${number}`), port: 0 })),
     );
     let compared = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(
         orderedConfigurations,
         fleets,
@@ -455,9 +455,9 @@ describe("on random policies", { timeout: 600_000 }, () => {
     expect(compared).toBeGreaterThan(500);
   });
 
-  it("the draft's YAML allows what it claims to, and obstacles explain the rest", () => {
+  it("the draft's YAML allows what it claims to, and obstacles explain the rest", async () => {
     let drafted = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(
         orderedConfigurations,
         fleets,
@@ -493,7 +493,7 @@ describe("on random policies", { timeout: 600_000 }, () => {
     expect(drafted).toBeGreaterThan(0);
   });
 
-  it("the groups of a prefix have the verdict of every address in it", () => {
+  it("the groups of a prefix have the verdict of every address in it", async () => {
     const ADDRESSES = [
       "10.0.0.1",
       "10.0.0.2",
@@ -504,7 +504,7 @@ describe("on random policies", { timeout: 600_000 }, () => {
       "8.8.8.8",
     ];
     const PEER = { ...host("peer", "", "172.16.0.1"), labels: { app: "a", env: "b" } };
-    fc.assert(
+    await fc.assert(
       fc.property(
         orderedConfigurations,
         fleets,

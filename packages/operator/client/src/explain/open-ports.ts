@@ -1,7 +1,6 @@
 /** The answer to a question without a port: what gets through, and what becomes of the rest. */
 
 import { ruleTitle } from "@ringwall/analysis";
-import { groupBy } from "@ringwall/basics";
 import { formatTargets } from "@ringwall/policy";
 import { formatIdList } from "../text/id-list.ts";
 import type { PortClass } from "./port-classes.ts";
@@ -39,7 +38,7 @@ export function openPorts(
 ): OpenPorts {
   const rangesOf = new Map(classes.map(({ text, ranges }) => [text, ranges]));
   const isRest = (group: VerdictGroup) => isBlocked(group) || isOnlyByMode(group);
-  const alike = groupBy(groups.filter((group) => !isRest(group)).toReversed(), (group) =>
+  const alike = Map.groupBy(groups.filter((group) => !isRest(group)).toReversed(), (group) =>
     JSON.stringify([group.verdict, group.sources, group.destinations, whyOf(group)]),
   );
   const rows = [...alike.values()].flatMap((same) =>

@@ -1,6 +1,5 @@
 /** Divides traffic into classes that get one verdict, so that a question can cover many ports. */
 import type { FleetModel } from "@ringwall/analysis";
-import { groupBy } from "@ringwall/basics";
 import { matches } from "@ringwall/labels";
 import {
   ALL_PORTS,
@@ -83,7 +82,7 @@ export function portClasses(
   asked?: readonly PortRange[],
 ): PortClass[] {
   if (asked?.every(({ protocol }) => protocol !== Protocol.ANY)) {
-    return [...groupBy(asked, ({ protocol }) => protocol)].flatMap(([protocol, spans]) =>
+    return [...Map.groupBy(asked, ({ protocol }) => protocol)].flatMap(([protocol, spans]) =>
       classesOf(protocol, spans, named),
     );
   }
@@ -136,7 +135,7 @@ function classesOf(
   const pieces = starts
     .map((start, at) => ({ start, end: (starts[at + 1] ?? start) - 1 }))
     .filter(({ start }) => asked.some((span) => contains(span, start)));
-  const byRanges = groupBy(pieces, ({ start }) =>
+  const byRanges = Map.groupBy(pieces, ({ start }) =>
     distinct.flatMap((range, at) => (contains(range, start) ? at : [])).join(),
   );
   return Array.from(byRanges.values(), (spans) => classOf(spans, { port: spans.at(-1)?.end ?? 0 }));

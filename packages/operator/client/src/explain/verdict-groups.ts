@@ -5,7 +5,7 @@ import {
   hostRoute,
   ruleLabel,
 } from "@ringwall/analysis";
-import { count, groupBy } from "@ringwall/basics";
+import { count } from "@ringwall/basics";
 import { formatIdList } from "../text/id-list.ts";
 
 /** What happens to one connection. `passes`: no rule allows it, but nothing blocks it. */
@@ -93,7 +93,7 @@ export function groupVerdicts(connections: readonly EvaluatedConnection[]): Verd
   const pairOf = (each: EvaluatedConnection) =>
     `${each.source}\n${each.destination}\n${each.target}`;
   // A workload is named with its address only if its addresses get different verdicts.
-  const named = [...groupBy(keyed, pairOf).values()].flatMap((same) =>
+  const named = [...Map.groupBy(keyed, pairOf).values()].flatMap((same) =>
     same.every(({ key }) => key === same[0]?.key)
       ? same.slice(0, 1)
       : same.map((each) => ({
@@ -102,7 +102,7 @@ export function groupVerdicts(connections: readonly EvaluatedConnection[]): Verd
           destination: withAddress(each.destination, each.query?.to),
         })),
   );
-  return [...groupBy(named, ({ key }) => key).values()]
+  return [...Map.groupBy(named, ({ key }) => key).values()]
     .flatMap((members): VerdictGroup[] =>
       members.slice(0, 1).map(({ target, query, verdict, problem }) => ({
         verdict: groupVerdictOf(verdict),
@@ -128,7 +128,7 @@ function withAddress(name: string, asked = ""): string {
 export function summaryText(groups: readonly VerdictGroup[]): string {
   const sum = (some: readonly VerdictGroup[]) =>
     some.reduce((total, each) => total + each.connections, 0);
-  const parts = [...groupBy(groups, ({ verdict }) => verdict)];
+  const parts = [...Map.groupBy(groups, ({ verdict }) => verdict)];
   const total = sum(groups);
   const counts = parts.map(([verdict, some]) =>
     parts.length > 1

@@ -1,4 +1,3 @@
-import { groupBy } from "@ringwall/basics";
 import type { BrokenFlow, CheckFlowsResponse, Flow } from "@ringwall/wire";
 
 /** Merges the flows that differ only in which address of a workload or name they used, as with dual stack. */
@@ -14,7 +13,7 @@ export function mergeBrokenFlows(answer: CheckFlowsResponse): CheckFlowsResponse
 }
 
 function mergeList(flows: readonly BrokenFlow[]): BrokenFlow[] {
-  return [...groupBy(flows, keyOf).values()].map((group) => group.reduce(add));
+  return [...Map.groupBy(flows, keyOf).values()].map((group) => group.reduce(add));
 }
 
 function keyOf({ workload, outbound, caller, flow }: BrokenFlow): string {

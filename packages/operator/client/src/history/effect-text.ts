@@ -14,7 +14,7 @@ import {
   type SetNames,
   throughText,
 } from "@ringwall/analysis";
-import { andMore, groupBy } from "@ringwall/basics";
+import { andMore } from "@ringwall/basics";
 import { formatSelector } from "@ringwall/labels";
 import { formatIcmpTargets, type PortRange, uncoveredTraffic } from "@ringwall/policy";
 import { tagsText } from "@ringwall/routes";
@@ -118,7 +118,7 @@ export function outboundParts(
     const isPooled = destinations.every((part) => isInPool(part, callers, names));
     return isPooled && domains === undefined ? IN_POOL : OUTSIDE;
   };
-  return Array.from(groupBy(changes, placeOf), ([place, own]) => ({
+  return Array.from(Map.groupBy(changes, placeOf), ([place, own]) => ({
     title: `${verb} ${own.length} to addresses ${place}`,
     lines: own.map((change) => outboundText(change, names)),
   }));
@@ -205,7 +205,9 @@ function callersText(
   names: FleetNames,
 ): string {
   if (whole) return joinTruncated(prefixes.map(prefixText));
-  const byPlace = groupBy(prefixes, (part) => (isInPool(part, called, names) ? IN_POOL : OUTSIDE));
+  const byPlace = Map.groupBy(prefixes, (part) =>
+    isInPool(part, called, names) ? IN_POOL : OUTSIDE,
+  );
   const outside = Array.from(
     byPlace,
     ([place, own]) => `${joinTruncated(own.map(prefixText))} ${place}`,

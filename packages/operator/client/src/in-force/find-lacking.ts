@@ -1,4 +1,4 @@
-import { groupBy, OperatorError } from "@ringwall/basics";
+import { OperatorError } from "@ringwall/basics";
 import { Engine } from "@ringwall/engine";
 import { type Configuration, readTree, workloadSpec } from "@ringwall/policy";
 import { toHex } from "@ringwall/wire";
@@ -45,7 +45,7 @@ export async function findLacking(
     states.set(key, state);
     state.workloads.push(workload);
   };
-  const byCommit = groupBy(laggards, ({ inputs }) => toHex(inputs?.commitId ?? NO_COMMIT));
+  const byCommit = Map.groupBy(laggards, ({ inputs }) => toHex(inputs?.commitId ?? NO_COMMIT));
   for (const group of byCommit.values()) {
     const former = await readFilesAt(operator, group[0]?.inputs?.commitId ?? NO_COMMIT);
     const named = former?.filter(({ path }) => isNamed(path));

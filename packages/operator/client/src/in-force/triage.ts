@@ -236,7 +236,7 @@ export async function readRecords(
   const verb = "workload.list";
   const pages = await mapParallel(chunksOf(ids), async (some) => {
     const records: WorkloadRecord[] = [];
-    for (let more = true; more; ) {
+    for (let more = true; more;) {
       const request = { filter: { ids: some }, atLeastRevision, after: records.at(-1)?.id ?? "" };
       const answer = unwrapResponse(verb, await operator.call(verb, request));
       records.push(...answer.workloads);

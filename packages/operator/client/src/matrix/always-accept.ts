@@ -1,6 +1,5 @@
 /** Groups agents' always-accept and always-send ports for display. */
 import { type ConnectionChanges, type ExemptPorts, overlaps } from "@ringwall/analysis";
-import { groupBy } from "@ringwall/basics";
 import { ALL_PORTS, type PortRange } from "@ringwall/policy";
 import { formatProtocolPorts, Protocol, protocolHasPorts, protocolName } from "@ringwall/wire";
 
@@ -50,7 +49,7 @@ export function unaffectedSendPorts(
 
 function groupByPort(found: readonly { id: string; port: PortRange }[]): AlwaysAcceptPort[] {
   // An ICMP type is one range for each IP version, which are named together.
-  const byHost = groupBy(found, ({ id, port }) =>
+  const byHost = Map.groupBy(found, ({ id, port }) =>
     port.protocol === Protocol.ICMP ? id : `${id} ${port.protocol} ${port.start} ${port.end}`,
   );
   const named = [...byHost.values()].flatMap((entries) => {
@@ -61,7 +60,7 @@ function groupByPort(found: readonly { id: string; port: PortRange }[]): AlwaysA
   });
   named.sort((a, b) => a.port.start - b.port.start || a.port.protocol - b.port.protocol);
   return Array.from(
-    groupBy(named, ({ target }) => target),
+    Map.groupBy(named, ({ target }) => target),
     ([target, entries]) => ({
       target,
       workloads: [...new Set(entries.map(({ id }) => id))].sort(),

@@ -1,6 +1,5 @@
 import type { MatrixCell } from "@ringwall/analysis";
 import { throughText } from "@ringwall/analysis";
-import { groupBy } from "@ringwall/basics";
 import { ALL_PORTS, formatTargets, type PortRange } from "@ringwall/policy";
 import { Protocol } from "@ringwall/wire";
 
@@ -16,14 +15,17 @@ interface Segment extends PortRange {
  */
 export function cellPorts(cell: MatrixCell): string {
   if (cell.ports.length === 0) return sharedPorts(cell);
-  return [...groupBy(cell.ports, ({ interfaces }) => throughText(interfaces))]
+  return [...Map.groupBy(cell.ports, ({ interfaces }) => throughText(interfaces))]
     .sort(([a], [b]) => (a < b ? -1 : 1))
     .map(([through, ports]) => sharedPorts({ ...cell, ports }, through))
     .join("; ");
 }
 
 function sharedPorts({ ports, pairs, partly }: MatrixCell, suffix = ""): string {
-  const byProtocol = Array.from(groupBy(ports, ({ protocol }) => protocol).values(), segmentsOf);
+  const byProtocol = Array.from(
+    Map.groupBy(ports, ({ protocol }) => protocol).values(),
+    segmentsOf,
+  );
   const all = byProtocol.flat();
   const isRare = ({ open }: Segment): boolean => open < pairs - partly / 2;
   const common = formatTargets(all.filter((segment) => !isRare(segment)));

@@ -1,7 +1,7 @@
 /** Which addresses a quarantine records, who else holds them, and how one is freed. */
 
 import { addressBits } from "@ringwall/addresses";
-import { groupBy, OperatorError } from "@ringwall/basics";
+import { OperatorError } from "@ringwall/basics";
 import {
   Isolation,
   isAddress,
@@ -59,7 +59,7 @@ export function findSharedAddresses(
   quarantines: readonly Quarantine[],
 ): SharedAddress[] {
   const hosts = new Set(quarantines.map(({ workload }) => workload));
-  const holders = groupBy(
+  const holders = Map.groupBy(
     fleet.workloads.flatMap(({ workload: { id, addresses } }) =>
       hosts.has(id) ? [] : addresses.map((address) => ({ id, address })),
     ),

@@ -5,7 +5,6 @@ import {
   notEnforcedReason,
   sharedNodeOf,
 } from "@ringwall/analysis";
-import { groupBy } from "@ringwall/basics";
 import { containsCidr, type Quarantine } from "@ringwall/policy";
 import {
   AgentState,
@@ -97,7 +96,7 @@ export function findQuarantineGaps(
       (factsOf(id)[list] ?? []).map((traffic) => ({ id, traffic })),
     );
     return Array.from(
-      groupBy(entries, ({ traffic }) => traffic),
+      Map.groupBy(entries, ({ traffic }) => traffic),
       ([traffic, found]) => ({ traffic, workloads: [...new Set(found.map(({ id }) => id))] }),
     );
   };

@@ -13,7 +13,7 @@ import {
   RouteModel,
   type RouteWarning,
 } from "@ringwall/analysis";
-import { groupBy, OperatorError } from "@ringwall/basics";
+import { OperatorError } from "@ringwall/basics";
 import { isHostedPod, NAMESPACE_LABEL } from "@ringwall/policy";
 import {
   explainRoute,
@@ -166,7 +166,7 @@ export function alikePorts(
   const familiesOf = (some: readonly PortView[], name: string) =>
     some.filter((port) => portText(port) === name).map(({ family }) => family);
   return Array.from(
-    groupBy(described, ({ endpoints }) => JSON.stringify(endpoints)).values(),
+    Map.groupBy(described, ({ endpoints }) => JSON.stringify(endpoints)).values(),
     (same) => {
       const own = same.map(({ port }) => port);
       const titles = [...new Set(own.map(portText))].map((name) => {
@@ -189,7 +189,7 @@ interface WorkloadShare {
 
 function workloadShares({ endpoints }: PortView): WorkloadShare[] {
   return Array.from(
-    groupBy(endpoints, ({ workload }) => workload),
+    Map.groupBy(endpoints, ({ workload }) => workload),
     ([workload, own]) => ({
       workload,
       percent: percentText(own.reduce((sum, { share }) => sum + share, 0)),

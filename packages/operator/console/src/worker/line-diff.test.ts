@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { lineDiff } from "./line-diff.ts";
 
@@ -21,9 +21,9 @@ describe("lineDiff", () => {
     expect(lineDiff("", "a\nb\n")).toEqual(["+a", "+b"]);
   });
 
-  it("contains both texts in order when no lines are elided", () => {
+  it("contains both texts in order when no lines are elided", async () => {
     const text = fc.array(fc.constantFrom("a", "b", "c"), { maxLength: 5 });
-    fc.assert(
+    await fc.assert(
       fc.property(text, text, (older, newer) => {
         const lines = lineDiff(older.join("\n"), newer.join("\n"));
         if (lines.includes("…")) return;

@@ -287,7 +287,7 @@ export class LiveFleet {
   async #refusedRows(): Promise<readonly RefusedRow[]> {
     const verb = "workload.list";
     const rows: RefusedRow[] = [];
-    for (let after = ""; ; ) {
+    for (let after = ""; ;) {
       const answer = unwrapResponse(
         verb,
         await this.#operator.call(verb, {

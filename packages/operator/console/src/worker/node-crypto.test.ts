@@ -1,5 +1,5 @@
 import { createHash as nodeHash } from "node:crypto";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { createHash, hash } from "./node-crypto.ts";
 
@@ -16,8 +16,8 @@ describe("the browser bundle's SHA-256", () => {
     expect(hash("sha256", text)).toBe(digest);
   });
 
-  it("agrees with node:crypto for any input, however it is split", () => {
-    fc.assert(
+  it("agrees with node:crypto for any input, however it is split", async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 300 }), fc.uint8Array({ maxLength: 70 }), (a, b) => {
         const wanted = nodeHash("sha256").update(a).update(b).digest("hex");
         expect(createHash("sha256").update(a).update(b).digest("hex")).toBe(wanted);

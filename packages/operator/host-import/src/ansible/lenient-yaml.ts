@@ -23,7 +23,7 @@ export function repairLenientYaml(source: string): string {
   let parentColumn = -1;
   /** True inside a plain or block scalar, whose lines must stay as they are. */
   let isInScalar = false;
-  for (let at = 0; at < text.length; ) {
+  for (let at = 0; at < text.length;) {
     const line = text.slice(at, text.indexOf("\n", at));
     const column = line.search(/\S/);
     if (column >= 0 && !(isInScalar && column > parentColumn)) {

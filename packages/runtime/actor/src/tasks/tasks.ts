@@ -4,8 +4,7 @@ import type { ResumeValue, Task, Wait } from "./task.ts";
 
 /** How a task ended. */
 type TaskOutcome<Result> =
-  | { readonly ok: true; readonly value: Result }
-  | { readonly ok: false; readonly error: unknown };
+  { readonly ok: true; readonly value: Result } | { readonly ok: false; readonly error: unknown };
 
 interface RunningTask {
   readonly id: number;

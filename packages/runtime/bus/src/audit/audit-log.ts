@@ -1,6 +1,5 @@
 import { create, toBinary } from "@bufbuild/protobuf";
 import type { Clock, Sender } from "@ringwall/actor";
-import { deferred } from "@ringwall/basics";
 import type { Telemetry } from "@ringwall/telemetry";
 import { type AuditRecord, AuditRecordSchema } from "@ringwall/wire";
 import { sanitizeAuthor } from "../api/claimed-author.ts";
@@ -60,7 +59,7 @@ export class AuditLog {
   async write(request: AuditedRequest, answer: Uint8Array): Promise<void> {
     const record = this.#buildRecord(request, answer);
     if (record === undefined || (record.outcome !== "done" && !this.#countRefusal())) return;
-    const late = deferred<void>();
+    const late = Promise.withResolvers<void>();
     const timer = setTimeout(late.resolve, RESPONSE_WAIT_MS);
     await Promise.race([this.#store(record), late.promise]);
     clearTimeout(timer);

@@ -6,7 +6,7 @@ import {
   type NatsConnection,
   PermissionViolationError,
 } from "@nats-io/nats-core";
-import { deferred, messageOf, systemCode } from "@ringwall/basics";
+import { messageOf, systemCode } from "@ringwall/basics";
 import { type Keys, type Login, logIn, signRequest, type TransportSettings } from "@ringwall/keys";
 import { type Names, names } from "@ringwall/streams";
 import { BusError } from "../errors.ts";
@@ -217,7 +217,7 @@ export class Bus {
 
   /** Waits for an answer, but rejects on a reconnect, because the answer is lost by then. */
   async rejectOnReconnect<Answer>(answer: Promise<Answer>): Promise<Answer> {
-    const lost = deferred<never>();
+    const lost = Promise.withResolvers<never>();
     const takeBack = this.onReconnect(() =>
       lost.reject(new Error("the NATS connection was lost before the answer")),
     );

@@ -8,10 +8,7 @@ import { tlsSettings } from "./tls.ts";
 
 /** The things that a connection to NATS needs and that can expire. */
 export type ExpiryKind =
-  | "server_certificate"
-  | "ca_certificate"
-  | "client_certificate"
-  | "credentials";
+  "server_certificate" | "ca_certificate" | "client_certificate" | "credentials";
 
 /** When a certificate or credentials expire. */
 export interface Expiry {

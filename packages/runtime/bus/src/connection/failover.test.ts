@@ -1,4 +1,3 @@
-import { deferred } from "@ringwall/basics";
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
 import type { Bus } from "./connect.ts";
 import { startFailover } from "./failover.ts";
@@ -10,13 +9,13 @@ afterEach(() => void vi.useRealTimers());
 
 /** Starts a resting client of a cluster, which is served until `servedMs` stops advancing. */
 function start(patienceMs = PATIENCE_MS) {
-  const update = deferred<void>();
+  const update = Promise.withResolvers<void>();
   const info = { cluster: "cluster", connect_urls: ["a", "b"] };
   const state = { servedMs: performance.now(), ticks: 0, patienceMs };
   const reconnect = vi.fn();
   const nc = {
     info,
-    closed: () => deferred<void>().promise,
+    closed: () => Promise.withResolvers<void>().promise,
     async *status() {
       await update.promise;
       yield { type: "update" };

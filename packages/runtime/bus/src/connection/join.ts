@@ -1,5 +1,4 @@
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
-import { deferred } from "@ringwall/basics";
 import {
   type ConnectionFlags,
   type JoinToken,
@@ -73,7 +72,7 @@ export async function joinHost(options: JoinOptions): Promise<Login> {
   const { key = KeyPair.create("user"), timeoutMs = DEADLINE_MS, rejoins = false } = options;
   const { ask, answer } = bus.names.enrol(login.key.publicKey);
   try {
-    const answered = deferred<JoinResponse>();
+    const answered = Promise.withResolvers<JoinResponse>();
     let outage = `no answer to the join request at ${url}; is the control plane running?`;
     bus.nc.subscribe(answer, {
       callback: (error, message) => {

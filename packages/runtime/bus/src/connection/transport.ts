@@ -24,7 +24,7 @@ export function isLoginTimeout(error: unknown): boolean {
 
 /**
  * Connects like the NATS client's own `connect`, but with its header decoder and its transport
- * replaced. No option of nats.js 3.4 changes these behaviours:
+ * replaced. No option of nats.js 3.5 changes these behaviours:
  *
  * - It throws on a malformed header, which stops the read loop. Any host could thus cut off a gateway.
  * - If a cluster refuses its credentials, it tries the announced servers without a pause or an end.
@@ -37,19 +37,21 @@ export function isLoginTimeout(error: unknown): boolean {
 export async function connect(options: ConnectionOptions): Promise<NatsConnection> {
   MsgHdrsImpl.decode = decodeHeaders;
   setTransportFactory({ factory: () => new CoalescingTransport(), dnsResolveFn: nodeResolveHost });
-  // The first attempt ends when every known server has failed. The servers of a cluster announce each
-  // other before they refuse credentials, so that list must not grow until the login has succeeded.
-  const connection = await NatsConnectionImpl.connect({ ...options, ignoreClusterUpdates: true });
-  if (!options.ignoreClusterUpdates && connection instanceof NatsConnectionImpl) {
-    const { protocol } = connection;
-    protocol.options.ignoreClusterUpdates = false;
-    const { servers } = protocol;
-    const update = servers.update.bind(servers);
-    // The library forgets the servers that are no longer announced, which a cut-off server's clients need.
-    servers.update = (info, isEncrypted) =>
-      isCutOff(info) ? { added: [], deleted: [] } : update(info, isEncrypted);
-    if (protocol.info) servers.update(protocol.info);
-  }
+  // The library's own option would also hide the announced servers from `isCutOff`.
+  const connection = await NatsConnectionImpl.connect({ ...options, ignoreClusterUpdates: false });
+  if (!(connection instanceof NatsConnectionImpl)) return connection;
+  const { servers } = connection.protocol;
+  const update = servers.update.bind(servers);
+  const { info } = connection;
+  if (options.ignoreClusterUpdates && info) update({ ...info, connect_urls: [] });
+  // The library forgets the servers that are no longer announced, which a cut-off server's clients need.
+  servers.update = (announced, isEncrypted) =>
+    options.ignoreClusterUpdates || isCutOff(announced)
+      ? { added: [], deleted: [] }
+      : update(announced, isEncrypted);
+  // A server announces its cluster right after the login (`processPing` in its server/client.go).
+  if (info?.cluster && info.connect_urls === undefined)
+    await connection.flush().catch(() => undefined);
   return connection;
 }
 
@@ -115,6 +117,11 @@ class CoalescingTransport extends NodeTransport {
   #dialling: Socket | undefined;
   /** The first error with which the library closed this transport. */
   failure: Error | undefined;
+  /**
+   * Makes the library ignore the servers that are announced before the login, as it does with TLS. The first
+   * attempt ends when every known server has failed, so that list must not grow until one has accepted it.
+   */
+  override tlsUpgraded = true;
 
   /** Also ends an unfinished handshake, whose socket the library would leave open. */
   override close(error?: Error): Promise<void> {

@@ -1,6 +1,5 @@
 // The one place that decides whether the servers are healthy. It does no I/O.
 import { create } from "@bufbuild/protobuf";
-import { groupBy } from "@ringwall/basics";
 import {
   type ServerProblem,
   ServerProblemSchema,
@@ -191,7 +190,7 @@ function findWrongClocks({ last, instances = [] }: Evidence): ServerProblem[] {
     const amount = `${Math.round(Math.abs(ms) / 1000)} s ${ms > 0 ? "ahead" : "behind"}`;
     return problem(server, "clock", `the clock of ${whose} is ${amount}`);
   };
-  const hosts = groupBy(
+  const hosts = Map.groupBy(
     instances.filter(({ clock }) => isWrong(clock)),
     ({ host }) => host,
   );

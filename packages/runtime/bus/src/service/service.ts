@@ -1,7 +1,7 @@
 import { hostname } from "node:os";
 import { create, toBinary } from "@bufbuild/protobuf";
 import { type RunningActor, repeatOnTick, runActor, systemClock } from "@ringwall/actor";
-import { deferred, messageOf } from "@ringwall/basics";
+import { messageOf } from "@ringwall/basics";
 import type { AccountName } from "@ringwall/keys";
 import { names } from "@ringwall/streams";
 import { startTelemetry, type Telemetry } from "@ringwall/telemetry";
@@ -88,7 +88,7 @@ interface Readiness {
 class Service<Own extends object> implements RunningService {
   readonly telemetry: Telemetry;
   readonly #definition: ServiceDefinition<Own>;
-  readonly #ended = deferred<void>();
+  readonly #ended = Promise.withResolvers<void>();
   #ready: Readiness = { ready: false, reason: "starting" };
   /**
    * The most recently requested readiness. `#setReadiness` copies it to `#ready`, if necessary after a

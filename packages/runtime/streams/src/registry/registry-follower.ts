@@ -257,7 +257,7 @@ export class RegistryFollower {
   /** Waits for the record at `end`. Returns false if it is gone or the read is over. */
   *#reach(read: Read, end: number): Task<boolean> {
     const isBehind = () => read === this.#read && (read.phase === "loading" || read.position < end);
-    for (let idleMs = 0; isBehind(); ) {
+    for (let idleMs = 0; isBehind();) {
       const { position, refusal } = read;
       if (refusal !== undefined) throw new EffectFailed("follow", "denied", refusal);
       if (idleMs >= IDLE_TIMEOUT_MS) {

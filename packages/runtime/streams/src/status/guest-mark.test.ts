@@ -1,11 +1,11 @@
 import { create } from "@bufbuild/protobuf";
 import { GuestMarkSchema } from "@ringwall/wire";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { encodeTickets, MarkedTickets } from "./guest-mark.ts";
 
-it("a mark lists exactly the tickets that were encoded, each with the time of its group", () => {
-  fc.assert(
+it("a mark lists exactly the tickets that were encoded, each with the time of its group", async () => {
+  await fc.assert(
     fc.property(
       fc.array(fc.constantFrom(undefined, 0, 5), { maxLength: 300, size: "max" }),
       (times) => {

@@ -42,7 +42,7 @@ function decodeRanges({ guests }: GuestMark): TicketRange[] {
   try {
     for (const { tickets, ackedUnixMs } of guests) {
       const reader = new BinaryReader(tickets);
-      for (let end = 0; reader.pos < reader.len; ) {
+      for (let end = 0; reader.pos < reader.len;) {
         const first = end + reader.uint32();
         end = first + reader.uint32();
         ranges.push({ first, end, ackedUnixMs: Number(ackedUnixMs) });

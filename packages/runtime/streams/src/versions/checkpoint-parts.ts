@@ -72,7 +72,7 @@ export function readCheckpointPart(payload: Uint8Array): CheckpointPart | undefi
 function skipHead(reader: BinaryReader): "live" | "tombstone" {
   const length = reader.uint32();
   let hasDigest = false;
-  for (const end = reader.pos + length; reader.pos < end; ) {
+  for (const end = reader.pos + length; reader.pos < end;) {
     const [field, type] = reader.tag();
     hasDigest ||= field === HeadSchema.field.digest.number;
     reader.skip(type);

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { HeadTable, MAX_TOMBSTONES, TOMBSTONE_TTL_MS } from "./head-table.ts";
 import { listHeads, loadHeads } from "./stored-heads.ts";
@@ -36,13 +36,13 @@ it("forgets the earliest removals beyond the limit, and no workload that has ret
   expect(storeAndLoad(table, 1).prune(1)).toEqual(["pod-1"]);
 });
 
-it("covers every version that a workload ever had with its head or the floor", () => {
+it("covers every version that a workload ever had with its head or the floor", async () => {
   const step = fc.record({
     id: fc.constantFrom("a", "b", "c", "d"),
     action: fc.constantFrom("advance", "remove", "store"),
     thenMs: fc.constantFrom(1, TOMBSTONE_TTL_MS / 2),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { size: "large" }), (steps) => {
       let table = new HeadTable();
       let nowMs = 1;

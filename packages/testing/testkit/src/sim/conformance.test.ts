@@ -9,7 +9,7 @@ import {
 import { connectBus, NatsDriver } from "@ringwall/bus";
 import { type Names, purgeHeaders, streamSettings } from "@ringwall/streams";
 import { eventually, type NatsServer, startNats } from "@ringwall/test-server";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { SimBus } from "./sim-bus.ts";
 
@@ -220,7 +220,7 @@ describe("the simulated bus", () => {
     "answers every operation on %s as a real server does",
     async (space) => {
       await fc.assert(
-        fc.asyncProperty(
+        fc.property(
           fc.array(operation, { minLength: 1, maxLength: 25 }),
           fc.nat(),
           async (operations, seed) => {

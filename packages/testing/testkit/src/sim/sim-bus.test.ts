@@ -1,7 +1,7 @@
 import type { Effect, Message, Reducer, StepClock } from "@ringwall/actor";
 import { Slots } from "@ringwall/bus";
 import { HEADER, purgeHeaders } from "@ringwall/streams";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import type { Faults } from "./faults.ts";
 import { SimBus } from "./sim-bus.ts";
@@ -157,7 +157,7 @@ describe("SimBus", () => {
     bus.runUntil("the hand-over", () => sizes()[2] === 6, 500);
   });
 
-  it("keeps every fenced count gapless under all faults, over many seeds", () => {
+  it("keeps every fenced count gapless under all faults, over many seeds", async () => {
     const faults: Partial<Faults> = {
       lose: 0.05,
       duplicate: 0.05,
@@ -171,7 +171,7 @@ describe("SimBus", () => {
       crash: 0.002,
       restartMs: 3000,
     };
-    fc.assert(
+    await fc.assert(
       fc.property(fc.integer({ min: 0, max: 2 ** 31 }), (seed) => {
         const bus = new SimBus({ seed, faults });
         const all = counters(bus, 3);

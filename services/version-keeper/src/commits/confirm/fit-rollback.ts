@@ -67,7 +67,7 @@ export function* fitRollback(
     return [...(yield* take(some.slice(0, middle))), ...(yield* take(some.slice(middle)))];
   }
   let rest: readonly Step[] = steps;
-  for (let before = Number.POSITIVE_INFINITY; rest.length < before; ) {
+  for (let before = Number.POSITIVE_INFINITY; rest.length < before;) {
     before = rest.length;
     rest = yield* take(rest);
   }

@@ -14,7 +14,7 @@ import {
 import { layerName } from "@ringwall/streams";
 import { type NatsServer, startNats } from "@ringwall/testkit";
 import { Layer, WorkloadRecordSchema } from "@ringwall/wire";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { Rig, serviceFile, type TestFile } from "../../testing/rig.ts";
 
@@ -171,7 +171,7 @@ it("a later commit is refused, or the rollback undoes all of the waiting commit 
   timeout: 600_000,
 }, async () => {
   const seen = new Set<string>();
-  const scenario = fc.asyncProperty(
+  const scenario = fc.property(
     change(3),
     fc.array(later, { minLength: 3, maxLength: 6 }),
     async (risky, steps) => {

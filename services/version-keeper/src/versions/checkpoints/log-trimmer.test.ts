@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { sizeCut } from "./log-trimmer.ts";
 
@@ -14,8 +14,8 @@ describe("sizeCut", () => {
     expect(sizeCut({ createdUnixNs: 1n, firstSequence: 1, lastSequence: 9 }, LIMIT)).toBe(0);
   });
 
-  it("trims an oversized log to three quarters of the limit, regardless of earlier trims", () => {
-    fc.assert(
+  it("trims an oversized log to three quarters of the limit, regardless of earlier trims", async () => {
+    await fc.assert(
       fc.property(
         fc.integer({ min: 1, max: 500 }),
         fc.integer({ min: 10, max: 100 }),

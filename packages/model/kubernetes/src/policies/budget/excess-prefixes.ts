@@ -2,7 +2,6 @@
  * The renderer lists every prefix of every policy, even of one that selects no pod and so counts on
  * no node. A namespace therefore has a limit on its prefixes in the whole cluster.
  */
-import { groupBy } from "@ringwall/basics";
 import type { TranslatedPolicy } from "../policy-translator.ts";
 import type { PolicyProblem } from "../read-cluster.ts";
 import { sum } from "../sum.ts";
@@ -18,7 +17,7 @@ export function excessPrefixes(
 ): Map<TranslatedPolicy, PolicyProblem> {
   const limit = namespaceMib * PREFIXES_PER_MIB;
   const excess = new Map<TranslatedPolicy, PolicyProblem>();
-  for (const [namespace, own] of groupBy(policies, (policy) => policy.namespace)) {
+  for (const [namespace, own] of Map.groupBy(policies, (policy) => policy.namespace)) {
     const total = sum(own, ({ prefixes }) => prefixes);
     if (namespace === undefined || total <= limit) continue;
     const message =

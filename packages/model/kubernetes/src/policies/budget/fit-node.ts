@@ -3,7 +3,6 @@
  * budget. The node's budget then goes to the namespaces in order of what they have used so far
  * (max-min fairness), so a shortage hits the namespace that needs the most.
  */
-import { groupBy } from "@ringwall/basics";
 import type { TranslatedPolicy } from "../policy-translator.ts";
 import { sum } from "../sum.ts";
 import type { Budgets } from "./budgets.ts";
@@ -60,7 +59,7 @@ export function fitNode(bodies: readonly Body[], peerKib: PeerKib, budgets: Budg
   const smallerMib = Math.min(budgets.namespaceMib, budgets.nodeMib);
   if (upperBoundKib(bodies, peerKib) <= smallerMib * 1024) return [];
   const distinct = sortedDistinct(bodies, (body) => `${body.namespace} ${bodyKey(body)}`);
-  const namespaces = [...groupBy(distinct, ({ namespace }) => namespace)];
+  const namespaces = [...Map.groupBy(distinct, ({ namespace }) => namespace)];
   const clusterWide = policyClaims(distinct, "clusterWide", peerKib);
   const common = new Usage();
   for (const { parts } of clusterWide) common.add(parts);
@@ -154,7 +153,7 @@ function policyClaims(
 function variantClaims(bodies: readonly Body[]): Claim[] {
   const lists = clusterWideLists(bodies).slice(1);
   const rulesets = lists.flatMap((list) => list.rulesets);
-  return [...groupBy(rulesets, ({ policy }) => policy)]
+  return [...Map.groupBy(rulesets, ({ policy }) => policy)]
     .map(([policy, own]) => ({ policy, kib: sum(own, ({ bodyKib }) => bodyKib) }))
     .sort((a, b) => b.kib - a.kib)
     .slice(0, 1)

@@ -1,5 +1,5 @@
 /** The documents that `ringwall mode` writes: a workload's own Inventory, or one for a selector. */
-import { abbreviateLines, groupBy, OperatorError } from "@ringwall/basics";
+import { abbreviateLines, OperatorError } from "@ringwall/basics";
 import { type GroupMode, planGroupMode } from "@ringwall/changes";
 import {
   type Change,
@@ -120,7 +120,7 @@ export function groupModeEdit(text: string, choices: ModeChoices): DraftModeEdit
 }
 
 function exceptionLines({ exceptions }: GroupMode): string[] {
-  const groups = groupBy(exceptions, ({ mode, isOwn, source }) =>
+  const groups = Map.groupBy(exceptions, ({ mode, isOwn, source }) =>
     isOwn ? `${mode}, as set by id` : `${mode}, by the stricter ${source}`,
   );
   const lines = Array.from(

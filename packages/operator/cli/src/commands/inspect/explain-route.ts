@@ -1,4 +1,4 @@
-import { abbreviateList, groupBy } from "@ringwall/basics";
+import { abbreviateList } from "@ringwall/basics";
 import {
   alikePorts,
   count,
@@ -107,7 +107,7 @@ async function explain(session: Session, id: string, service: string): Promise<v
         ? ["  calls to its name in ringwall.internal keep the implicit route"]
         : []),
     ];
-    for (const [reason, found] of groupBy(excluded, (each) => each.reason)) {
+    for (const [reason, found] of Map.groupBy(excluded, (each) => each.reason)) {
       const names = found.map(({ workload, address }) => `${workload} ${address}`);
       lines.push(...titledList(`left out, ${ENDPOINT_STATE_TEXTS[reason]}`, names));
     }
@@ -159,7 +159,7 @@ function routeText(
 function backendLines({ selected, shares, ports }: RouteView, { columns }: Out): string[] {
   const taken = new Set(ports.map(portText));
   const own = selected?.followed ? shares.filter(({ port }) => taken.has(port?.dialled ?? "")) : [];
-  return [...groupBy(own, ({ port }) => `${port?.dialled} by ${port?.object}`)]
+  return [...Map.groupBy(own, ({ port }) => `${port?.dialled} by ${port?.object}`)]
     .flatMap(([title, backends]) => [
       `  ${title}:`,
       ...backends.map((each) => {

@@ -1,4 +1,3 @@
-import { groupBy } from "@ringwall/basics";
 import { authoredRuleName, type FleetSnapshot } from "@ringwall/client";
 import { matches } from "@ringwall/labels";
 import {
@@ -47,7 +46,7 @@ export function cellRestrictions(
         ({ direction, action, origin }) =>
           direction === RuleDirection.OUTBOUND || (action !== RuleAction.ALLOW && origin),
       );
-    for (const [origin, rules] of groupBy(compiled, (rule) => rule.origin)) {
+    for (const [origin, rules] of Map.groupBy(compiled, (rule) => rule.origin)) {
       const [first] = rules;
       if (first === undefined) continue;
       const isOutbound = first.direction === RuleDirection.OUTBOUND;

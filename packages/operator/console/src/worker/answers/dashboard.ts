@@ -1,4 +1,3 @@
-import { groupBy } from "@ringwall/basics";
 import {
   cidrOf,
   destinationNames,
@@ -37,7 +36,7 @@ export function progressAnswer(fleetView: FleetView, wanted: string): ProgressAn
       mode: shownMode(member),
       values: applicationKeys.map((key) => (Object.hasOwn(labels, key) ? (labels[key] ?? "") : "")),
     }));
-  const applications = [...groupBy(rows, ({ values }) => values.join(" ")).values()]
+  const applications = [...Map.groupBy(rows, ({ values }) => values.join(" ")).values()]
     .map((members): ApplicationProgress => {
       const count = (name: string) => members.filter(({ mode }) => mode === name).length;
       return {

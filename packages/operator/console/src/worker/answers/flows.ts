@@ -1,4 +1,4 @@
-import { groupBy, OperatorError } from "@ringwall/basics";
+import { OperatorError } from "@ringwall/basics";
 import {
   groupingKeys,
   groupKeyOf,
@@ -117,7 +117,7 @@ export function outboundDenials(
   const denied = groups.filter((group) => group.callee.length === 1 && !isUndecided(group));
   const outside = outsideDestinations(denied, addressGroups).flatMap(
     ({ column, peer, groups: own }) =>
-      [...groupBy(own, ({ caller }) => findLabelGroup(rows, caller))].flatMap(([row, some]) => {
+      [...Map.groupBy(own, ({ caller }) => findLabelGroup(rows, caller))].flatMap(([row, some]) => {
         if (row === undefined) return [];
         const ports = some.map(
           (group): DeniedPort => ({

@@ -1,4 +1,3 @@
-import { groupBy } from "@ringwall/basics";
 import type { FlowGroup } from "@ringwall/wire";
 import { type MatrixGroup, OUTSIDE_PREFIX } from "../../shared/matrix.ts";
 
@@ -20,7 +19,7 @@ export function outsideDestinations(
 ): OutsideDestination[] {
   const sum = (groups: readonly FlowGroup[]) =>
     groups.reduce((total, { notAllowed }) => total + Number(notAllowed), 0);
-  const sorted = [...groupBy(denied, ({ callee: [name = ""] }) => name)].sort(
+  const sorted = [...Map.groupBy(denied, ({ callee: [name = ""] }) => name)].sort(
     ([, a], [, b]) => sum(b) - sum(a),
   );
   const named = sorted.length > MAX_DESTINATIONS ? MAX_DESTINATIONS - 1 : MAX_DESTINATIONS;

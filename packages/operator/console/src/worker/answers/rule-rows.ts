@@ -1,4 +1,3 @@
-import { groupBy } from "@ringwall/basics";
 import { isClosingRule, throughText } from "@ringwall/client";
 import { ALL_PORTS, formatTargets } from "@ringwall/policy";
 import { actionName, provenance, rulesInOrder, tierName } from "@ringwall/rendered/decide";
@@ -26,7 +25,10 @@ export function ruleRows(
 ): RuleRow[] {
   if (estate === undefined) return [];
   const authored = rulesById(estate.configuration);
-  const byRule = groupBy(rulesInOrder(policy, direction), ({ id }) => provenance(id).authoredId);
+  const byRule = Map.groupBy(
+    rulesInOrder(policy, direction),
+    ({ id }) => provenance(id).authoredId,
+  );
   return Array.from(byRule).flatMap(([id, rules]) => {
     const [first] = rules;
     if (first === undefined) return [];

@@ -1,4 +1,3 @@
-import { groupBy } from "@ringwall/basics";
 import type { ResolvedRoute, RouteModel } from "@ringwall/client";
 import {
   type EndpointView,
@@ -51,11 +50,11 @@ export function serviceIndex(fleetView: FleetView): ServiceIndex | undefined {
     return {
       estate,
       model,
-      endpoints: groupBy(
+      endpoints: Map.groupBy(
         endpointViews(estate).filter(({ refused }) => refused === ""),
         ({ service }) => service,
       ),
-      routes: groupBy(sorted, ([{ service }]) => service),
+      routes: Map.groupBy(sorted, ([{ service }]) => service),
     };
   });
 }
@@ -72,7 +71,7 @@ function callersByRoute(model: RouteModel): Map<ResolvedRoute, Callers> {
   for (const caller of fleet) {
     for (const route of model.routesOf(caller)) add(route, [caller.workload.id]);
   }
-  for (const [routes, pods] of groupBy(fleet, (caller) => model.followedOf(caller))) {
+  for (const [routes, pods] of Map.groupBy(fleet, (caller) => model.followedOf(caller))) {
     const ids = pods.map(({ workload }) => workload.id);
     for (const route of routes.values()) add(route, ids);
   }

@@ -1,4 +1,3 @@
-import { groupBy } from "@ringwall/basics";
 import {
   count,
   type ExemptTraffic,
@@ -15,7 +14,7 @@ const NO_RENDERER = "  possibly any traffic, because no renderer answers; see `r
 export function gapLines(gaps: QuarantineGaps): string[] {
   const withoutAgent = gaps.withoutAgent.filter((id) => !gaps.unfilteredGuests.includes(id));
   const ports = (title: string, entries: readonly ExemptTraffic[]) => {
-    const byHosts = groupBy(entries, ({ workloads }) =>
+    const byHosts = Map.groupBy(entries, ({ workloads }) =>
       workloads.length <= 3 ? workloads.join(", ") : count(workloads.length, "host"),
     );
     return Array.from(

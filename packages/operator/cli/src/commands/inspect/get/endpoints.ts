@@ -1,5 +1,5 @@
 import { namesFile } from "@ringwall/agent";
-import { groupBy, OperatorError } from "@ringwall/basics";
+import { OperatorError } from "@ringwall/basics";
 import {
   calledAddresses,
   count,
@@ -89,7 +89,7 @@ function printEndpoints(
 
 /** A line names the service only if the reason is not that of all the workload's listed services. */
 function reasonLines(rows: readonly EndpointView[]): Set<string> {
-  const byWorkload = groupBy(rows, ({ workload }) => workload);
+  const byWorkload = Map.groupBy(rows, ({ workload }) => workload);
   return new Set(
     rows.flatMap(({ workload, service, reason }) => {
       if (reason === "") return [];

@@ -1,4 +1,4 @@
-import { groupBy, OperatorError } from "@ringwall/basics";
+import { OperatorError } from "@ringwall/basics";
 import { followedRouteMerger } from "@ringwall/client";
 import {
   type Configuration,
@@ -49,7 +49,7 @@ type Row = Readonly<Record<"object" | "from" | "to" | "split", string>>;
 function rowsOf({ sources, destinations: [called = {}], split }: RouteSpec): Row[] {
   const namespace = sources[0]?.[NAMESPACE_LABEL];
   return Array.from(
-    groupBy(split, ({ port }) => port?.dialled),
+    Map.groupBy(split, ({ port }) => port?.dialled),
     ([dialled, shares]) => {
       const sum = shares.reduce((all, { weight }) => all + weight, 0);
       const texts = shares.map(({ weight, tags, port }) => {

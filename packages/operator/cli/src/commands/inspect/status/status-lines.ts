@@ -1,4 +1,3 @@
-import { groupBy } from "@ringwall/basics";
 import { formatIdList } from "@ringwall/client";
 import { PROBLEMS, type Problem, type ProblemType } from "@ringwall/problems";
 import type { Paint } from "../../../output/paint.ts";
@@ -20,7 +19,7 @@ export function statusLines(
     ...Object.values(PROBLEMS).map(({ topic }) => topic),
     ...notes.map(([title]) => title),
   ];
-  const byType = [...groupBy(problems, ({ type }) => type)];
+  const byType = [...Map.groupBy(problems, ({ type }) => type)];
   return [...new Set(topics)].flatMap((topic) => [
     ...notes.filter(([title]) => title === topic),
     ...byType.flatMap(([type, found]) =>

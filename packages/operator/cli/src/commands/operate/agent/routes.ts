@@ -5,7 +5,6 @@ import {
   type RouteShare,
   routeShares,
 } from "@ringwall/agent";
-import { groupBy } from "@ringwall/basics";
 import { count } from "@ringwall/client";
 import { isFollowedRoute, nodeRoutes, ownRoutes, withNodeRoutes } from "@ringwall/rendered";
 import type { WorkloadPolicy } from "@ringwall/wire";
@@ -68,7 +67,10 @@ async function podShares(
   const { latest } = await new GuestFileStore(host, stateDir).load();
   const groups = new Map<string, PodShares>();
   const onNode = nodeRoutes(hostPolicy);
-  for (const guests of groupBy([...latest.guests.values()], ({ body }) => body.digest).values()) {
+  for (const guests of Map.groupBy(
+    [...latest.guests.values()],
+    ({ body }) => body.digest,
+  ).values()) {
     const policy = guests[0] && withNodeRoutes(guests[0].body.policy, onNode);
     const followed = (policy?.outboundRoutes ?? []).filter(isFollowedRoute);
     const shares = routeShares(

@@ -1,4 +1,3 @@
-import { groupBy } from "@ringwall/basics";
 import { type Cell, targetText } from "@ringwall/devenv";
 import type { WorkloadSpec } from "@ringwall/policy";
 import type { Out } from "../../../output/out.ts";
@@ -25,7 +24,7 @@ export function probeMatrixLines(out: Out, matrix: ProbeMatrix): string[] {
   const width = Math.max(...workloads.map(({ id }) => id.length));
   const addressed = workloads.filter(({ addresses }) => addresses.length > 0);
   const numbers = addressed.map((_each, index) => String(index + 1).padStart(2));
-  const byPair = groupBy(cells, ({ from, to }) => `${from}>${to}`);
+  const byPair = Map.groupBy(cells, ({ from, to }) => `${from}>${to}`);
   const sign = (from: string, to: string): string => {
     const pair = byPair.get(`${from}>${to}`) ?? [];
     if (from === to || pair.length === 0) return "  ";

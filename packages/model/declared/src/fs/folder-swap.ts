@@ -3,7 +3,6 @@ import {
   lstat,
   mkdir,
   open,
-  readdir,
   readFile,
   readlink,
   rename,
@@ -12,7 +11,7 @@ import {
 } from "node:fs/promises";
 import { dirname, join, relative } from "node:path";
 import { systemCode } from "@ringwall/basics";
-import { acquireLock, LockHeldError, type Unlock } from "@ringwall/files";
+import { acquireLock, LockHeldError, listTree, type Unlock } from "@ringwall/files";
 import { DeclaredError } from "../errors.ts";
 import type { Content } from "../tree/content.ts";
 import { parentOf } from "../tree/path.ts";
@@ -189,7 +188,7 @@ async function runConcurrently<Item>(
 /** Lists the relative paths of all non-directories under `root`. Empty if `root` is missing. */
 async function listFiles(root: string): Promise<string[]> {
   try {
-    const entries = await readdir(root, { recursive: true, withFileTypes: true });
+    const entries = await listTree(root);
     return entries
       .filter((entry) => !entry.isDirectory())
       .map((entry) => relative(root, join(entry.parentPath, entry.name)));

@@ -1,7 +1,8 @@
 import type { Dirent } from "node:fs";
-import { lstat, mkdir, open, readdir, rename } from "node:fs/promises";
+import { lstat, mkdir, open, rename } from "node:fs/promises";
 import { join, relative } from "node:path";
 import { systemCode } from "@ringwall/basics";
+import { listTree } from "@ringwall/files";
 import { decodeText } from "@ringwall/text-formats";
 import { DeclaredError } from "../errors.ts";
 import { MANIFEST_FILES, type Manifest, readManifest } from "../manifest/manifest.ts";
@@ -153,7 +154,7 @@ export async function hasDeclaredFiles(
     !(profile && isIgnoredFile(profile, relative(folder, join(entry.parentPath, entry.name))));
   for (const part of [...MANIFEST_FILES, "resources", "tags", `modes/${environment}`]) {
     try {
-      const entries = await readdir(`${folder}/${part}`, { recursive: true, withFileTypes: true });
+      const entries = await listTree(`${folder}/${part}`);
       if (entries.some(isDeclared)) return true;
     } catch (error) {
       const code = systemCode(error);

@@ -1,11 +1,12 @@
 import type { Dirent } from "node:fs";
-import { readdir, realpath, stat } from "node:fs/promises";
+import { realpath, stat } from "node:fs/promises";
 import { join, posix, relative, sep } from "node:path";
 import { type FindingLine, OperatorError, systemCode } from "@ringwall/basics";
 import { asOperatorError, missingTargetError, overlayWarnings } from "@ringwall/changes";
 import type { LayerName } from "@ringwall/client";
 import { DOCUMENT_EXTENSION, isIgnoredFile, isSidecarName, RINGWALL } from "@ringwall/declared";
 import { mayBeFolder, readRepoTarget } from "@ringwall/declared/fs";
+import { listTree } from "@ringwall/files";
 import { decodeText } from "@ringwall/text-formats";
 import { readInput, toReadError } from "./read-input.ts";
 
@@ -37,7 +38,7 @@ async function walk(
   refuses: (entry: Dirent, path: string) => Promise<boolean>,
 ): Promise<string[]> {
   try {
-    const entries = await readdir(directory, { recursive: true, withFileTypes: true });
+    const entries = await listTree(directory);
     for (const entry of entries) {
       const path = join(entry.parentPath, entry.name);
       if (isSidecarName(entry.name)) continue;

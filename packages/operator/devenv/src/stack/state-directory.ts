@@ -1,7 +1,7 @@
-import { mkdir, readdir, rm } from "node:fs/promises";
+import { mkdir, rm } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { messageOf, OperatorError, systemCode } from "@ringwall/basics";
-import { acquireLock, LockHeldError, type Unlock } from "@ringwall/files";
+import { acquireLock, LockHeldError, listTree, type Unlock } from "@ringwall/files";
 import { ignoreInGit } from "@ringwall/keys";
 
 /** Where one development control plane keeps its state. */
@@ -60,7 +60,7 @@ export async function openStateDirectory(path: string, fresh: boolean): Promise<
 
 /** True if agents have stored anything below the directory. */
 export async function holdsPolicies(agents: string): Promise<boolean> {
-  const entries = await readdir(agents, { recursive: true, withFileTypes: true });
+  const entries = await listTree(agents);
   return entries.some((entry) => entry.isFile());
 }
 

@@ -86,15 +86,14 @@ kernelSuite("a change between policies that deny a sender", () => {
       tags: steps === 60 ? "core" : [],
       timeout: DEADLINE_MS,
     }, async () => {
-      const policies = fc
-        .sample(denyingPeers, { seed: SEED, numRuns: steps })
-        .map(({ pass, deny, allow }) =>
-          withOrdered(enforced([{ to: "udp 9", from: [...BYSTANDERS, ...allow] }]), [
-            ["in", "admin", "pass", "udp", [...BYSTANDERS, ...pass]],
-            ["in", "admin", "deny", "any", [...BYSTANDERS, ...deny]],
-            ...FILLER,
-          ]),
-        );
+      const drawn = await fc.sample(denyingPeers, { seed: SEED, numRuns: steps });
+      const policies = drawn.map(({ pass, deny, allow }) =>
+        withOrdered(enforced([{ to: "udp 9", from: [...BYSTANDERS, ...allow] }]), [
+          ["in", "admin", "pass", "udp", [...BYSTANDERS, ...pass]],
+          ["in", "admin", "deny", "any", [...BYSTANDERS, ...deny]],
+          ...FILLER,
+        ]),
+      );
       let previous = enforced([]);
       await server.enforce(previous);
       const sender = await lab.addHost("sender", ["10.1.0.2/16"]);

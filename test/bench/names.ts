@@ -9,13 +9,15 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { DOMAINS, NameFleet } from "../support/dns/name-fleet.ts";
 import { RESOLVERS } from "../support/dns/name-network.ts";
 import type { Name } from "../support/kernel/guest-lab.ts";
-import { statusKiB } from "../support/process-figures.ts";
+import { familyMemory } from "../support/process-figures.ts";
 import { report, reportMachine } from "./harness.ts";
 
 const TRAFFIC = join(import.meta.dirname, "names/traffic.ts");
 const [TRUSTED, UNTRUSTED] = ["10.1.0.55", "10.1.0.56"];
 const ARGS = ["--dns-resolvers", [...RESOLVERS.remote, TRUSTED].join()];
 const RESTARTS = 3;
+/** As in the agent's unit. */
+const RESTART_PAUSE_MS = 2000;
 const HANG_MS = 4000;
 
 export async function bench(): Promise<void> {
@@ -56,17 +58,20 @@ export async function bench(): Promise<void> {
   }
 
   function reportMemory(kind: string): void {
-    const rssMiB = Math.round(statusKiB(fleet.node.agent.pid ?? 0, "VmRSS") / 1024);
-    report({ bench: "names", case: "memory", kind, rssMiB });
+    const memory = familyMemory(fleet.node.agent.pid ?? 0);
+    report({ bench: "names", case: "memory", kind, unit: "MiB", ...memory });
   }
 
-  const restartAfter = (signal: NodeJS.Signals) => async () => {
-    for (let n = 0; n < RESTARTS; n++) {
-      await fleet.signal(signal);
-      await fleet.start(ARGS);
-      await sleep(1000);
-    }
-  };
+  const restartAfter =
+    (signal: NodeJS.Signals, pauseMs = 0) =>
+    async () => {
+      for (let n = 0; n < RESTARTS; n++) {
+        await fleet.signal(signal);
+        await sleep(pauseMs);
+        await fleet.start(ARGS);
+        await sleep(1000);
+      }
+    };
 
   reportMemory("no rule by name");
   await fleet.allow(DOMAINS);
@@ -78,7 +83,13 @@ export async function bench(): Promise<void> {
     reportMemory("after the load");
     report({ bench: "names", case: "seen by the agent", ...(await fleet.learned(TRUSTED)).counts });
     await run(`${RESTARTS} restarts`, "routed1", "steady", restartAfter("SIGTERM"));
-    await run(`${RESTARTS} crashes`, "routed1", "steady", restartAfter("SIGKILL"));
+    await run(
+      `${RESTARTS} crashes`,
+      "routed1",
+      "steady",
+      restartAfter("SIGKILL", RESTART_PAUSE_MS),
+    );
+    await run(`${RESTARTS} crashes without a pause`, "routed1", "steady", restartAfter("SIGKILL"));
     await run("hang", "routed1", "steady", async () => {
       await fleet.signal("SIGSTOP");
       await sleep(HANG_MS);

@@ -1,5 +1,5 @@
 /** What the way to the kernel costs, beside the previous release: one set element, and an idle agent. Needs root. */
-import { readFile, rm } from "node:fs/promises";
+import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { inNetns, Netlab } from "@ringwall/devenv";
@@ -12,6 +12,7 @@ import {
 } from "../release/compatibility/released-agent/unpack-release.ts";
 import { addressTable } from "../support/kernel/batch-cases.ts";
 import { Lab } from "../support/lab/lab.ts";
+import { familyMemory } from "../support/process-figures.ts";
 import { program } from "../support/programs.ts";
 import { percentiles } from "../support/timing.ts";
 import { report, reportMachine } from "./harness.ts";
@@ -112,28 +113,13 @@ async function measureMemory(programs: Record<string, string>): Promise<void> {
   await lab.synced();
   await sleep(IDLE_MS);
   for (const { release, agent } of hosts) {
-    const children =
-      (await readFile(`/proc/${agent.pid}/task/${agent.pid}/children`, "utf8")).match(/\d+/g) ?? [];
-    const sizes = await Promise.all([`${agent.pid}`, ...children].map(readMemory));
-    const sum = (field: "rss" | "pss") =>
-      Math.round(sizes.reduce((all, each) => all + each[field], 0));
+    const title = `idle with ${GUESTS} guests`;
     report({
       bench: "netlink",
-      case: `idle with ${GUESTS} guests`,
+      case: title,
       release,
       unit: "MiB",
-      processes: sizes.length,
-      rss: sum("rss"),
-      agentRss: Math.round(sizes[0]?.rss ?? 0),
-      pss: sum("pss"),
+      ...familyMemory(agent.pid ?? 0),
     });
   }
-}
-
-/** Returns a process's resident and proportional sizes, in MiB. */
-async function readMemory(pid: string): Promise<Record<"rss" | "pss", number>> {
-  const text = await readFile(`/proc/${pid}/smaps_rollup`, "utf8");
-  const read = (name: string) =>
-    Number(new RegExp(`^${name}: +(\\d+)`, "m").exec(text)?.[1]) / 1024;
-  return { rss: read("Rss"), pss: read("Pss") };
 }

@@ -21,3 +21,18 @@ export function statusKiB(pid: number, field: string): number {
   const text = readFileSync(`/proc/${pid}/status`, "utf8");
   return Number(new RegExp(`^${field}:\\s+(\\d+)`, "m").exec(text)?.[1] ?? Number.NaN);
 }
+
+/** Returns the resident and proportional sizes of a process and its children together, in MiB. */
+export function familyMemory(pid: number): Record<"processes" | "rss" | "pss", number> {
+  const children = readdirSync(`/proc/${pid}/task`).flatMap(
+    (thread) => readFileSync(`/proc/${pid}/task/${thread}/children`, "utf8").match(/\d+/g) ?? [],
+  );
+  const texts = [pid, ...children].map((each) =>
+    readFileSync(`/proc/${each}/smaps_rollup`, "utf8"),
+  );
+  const sum = (name: string): number => {
+    const sizes = texts.map((text) => Number(new RegExp(`^${name}: +(\\d+)`, "m").exec(text)?.[1]));
+    return Math.round(sizes.reduce((all, each) => all + each) / 1024);
+  };
+  return { processes: texts.length, rss: sum("Rss"), pss: sum("Pss") };
+}

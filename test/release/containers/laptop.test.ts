@@ -25,7 +25,7 @@ it("a checkout with umask 077 starts the console, although a host cannot enforce
   await writeFile(join(checkout, "compose.override.yaml"), OVERRIDE);
   const up = await workstation.start(`cd ${checkout}; ${variables} docker compose up --build`);
   await up.waitFor(CONSOLE_URL);
-  assert.match(up.output, /lacks permission to change the ruleset/);
+  assert.match(up.output, /run the agent with CAP_NET_ADMIN/);
   const listed = await workstation.run(
     `cd ${checkout}; ${variables} docker compose run --rm ringwall get workloads`,
   );

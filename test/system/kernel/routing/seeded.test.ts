@@ -223,9 +223,11 @@ kernelSuite("random services, routes, weights, ports, families and failures", ()
     onTestFailed(() => void process.stdout.write(`routes: RINGWALL_SEED=${seed}\n`));
     const scene = sceneOf(seed);
     await Promise.all(Array.from(hosts, ([name, host]) => arrange(scene, name, host)));
-    await fleet.ringwall("apply -f -", scene.routes.map(documentOf).join("\n---\n"));
     await fleet.settle();
     await untilKnown(after(scene, 0));
+    // Commit last. Checks that fail one by one can lead back to an earlier route, as the events below can.
+    await fleet.ringwall("apply -f -", scene.routes.map(documentOf).join("\n---\n"));
+    await fleet.settle();
     let held = await hold(after(scene, 0));
     // Each event must arrive before the next. Two of them can lead back to an earlier route, so that the
     // callers would seem to have converged while the route between them is still on its way.

@@ -47,7 +47,10 @@ describe("a host that sends malformed headers", () => {
     const heard = () => gateway.metric("ringwall_malformed_ups_total");
 
     for (const record of BROKEN) {
-      const headers = MsgHdrsImpl.fromRecord(record);
+      // The library's own methods refuse such headers.
+      const headers = Object.assign(new MsgHdrsImpl(), {
+        headers: new Map(Object.entries(record)),
+      });
       host.nc.publish(`rw.agent.${key}.host-1.hello`, "no message", { headers });
     }
 

@@ -19,6 +19,9 @@ export type ReportedFacts = {
   always_accept?: string;
   always_send?: string;
   always_send_agent?: string;
+  fallback?: string;
+  fallback_send?: string;
+  other_firewall?: string;
   guests?: GuestSource;
   guest_networks?: string;
   guests_serve?: "yes";
@@ -39,12 +42,21 @@ export interface HostFacts {
   readonly notEnforcing: NotEnforcingCause | undefined;
   /** True if a quarantine also cuts open connections and forwarding. */
   readonly isolatesQuarantines: boolean;
-  /** Inbound traffic that no rule can deny, such as `tcp/22` or `vrrp`. Undefined if not reported. */
+  /** Inbound traffic that no rule can deny, such as `vrrp` or `tcp/22@10.0.0.0/24`. Undefined if not reported. */
   readonly alwaysAccept: readonly string[] | undefined;
   /** Such outbound traffic. */
   readonly alwaysSend: readonly string[] | undefined;
   /** Such outbound traffic of the agent's own user. */
   readonly alwaysSendAgent: readonly string[] | undefined;
+  /** Inbound ports that are open while no rule lists or denies them. Undefined if the agent has no fallback. */
+  readonly fallback: readonly string[] | undefined;
+  /** Outbound traffic that only the admin tier can deny. */
+  readonly fallbackSend: readonly string[];
+  /**
+   * The chains of other programs that drop some of what the host's rules allow, each with that traffic,
+   * as in `tcp/5432 iptables INPUT`.
+   */
+  readonly otherFirewall: readonly string[];
   /** Undefined if the agent takes no guests. */
   readonly guestSource: GuestSource | undefined;
   /** True if the agent was started with `--pods`, and binds no other guest. */
@@ -77,6 +89,9 @@ export function readHostFacts(facts: ReceivedFacts = {}): HostFacts {
     alwaysAccept: readList(facts.always_accept),
     alwaysSend: readList(facts.always_send),
     alwaysSendAgent: readList(facts.always_send_agent),
+    fallback: readList(facts.fallback),
+    fallbackSend: readList(facts.fallback_send) ?? [],
+    otherFirewall: readList(facts.other_firewall) ?? [],
     guestSource,
     takesOnlyPods: guestSource === "nri" || guestSource === "registry",
     guestNetworks: networks === "unused" ? "unused" : networks ? "given" : "not-given",

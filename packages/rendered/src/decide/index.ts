@@ -27,4 +27,12 @@ export {
   type PeerDecision,
   type Traffic,
 } from "./decide.ts";
+export {
+  type ExemptTraffic,
+  FALLBACK_RULE_ID,
+  fallbackRules,
+  formatExemptTraffic,
+  openFallback,
+  parseExemptTraffic,
+} from "./exemptions.ts";
 export { distinctPortRanges, distinctProtocols } from "./traffic-classes.ts";

@@ -1,0 +1,96 @@
+/** The traffic that a host passes without a rule, as agents configure and report it. */
+import { packetCidr, parsePrefix } from "@ringwall/addresses";
+import {
+  formatProtocolPorts,
+  type ProtocolPorts,
+  parseProtocolPorts,
+  RuleAction,
+  RuleDirection,
+  RuleTier,
+} from "@ringwall/wire";
+import type { BodyRule } from "./body-rules.ts";
+import type { DecisionRule } from "./decide.ts";
+import { distinctPortRanges } from "./traffic-classes.ts";
+
+/** An entry of a host's always-accept or always-send list. */
+export interface ExemptTraffic extends ProtocolPorts {
+  /** The canonical prefix of the other end. Absent for any address. */
+  readonly peer?: string;
+}
+
+/** The id of the rules that `fallbackRules` returns. No rendered rule has it. */
+export const FALLBACK_RULE_ID = "fallback";
+
+const EVERY_ADDRESS: readonly string[] = ["0.0.0.0/0", "::/0"];
+
+/** Where a fallback stands among a policy's rules. */
+const FALLBACK_POSITIONS = {
+  inbound: { tier: RuleTier.DEFAULT, order: Number.MAX_SAFE_INTEGER },
+  outbound: { tier: RuleTier.ORDINARY, order: -1 },
+};
+
+/**
+ * Parses what `parseProtocolPorts` does, optionally followed by `@` and an address or a prefix, as in
+ * `tcp/22@10.0.0.0/24`. Returns a message that explains the problem if the text is invalid.
+ */
+export function parseExemptTraffic(text: string): ExemptTraffic | string {
+  const [target = "", peer, ...more] = text.split("@").map((part) => part.trim());
+  const traffic = parseProtocolPorts(target);
+  if (typeof traffic === "string" || peer === undefined) return traffic;
+  if (more.length > 0 || parsePrefix(peer) === undefined)
+    return `"@" must be followed by one address or prefix, as in tcp/22@10.0.0.0/24`;
+  return { ...traffic, peer: packetCidr(peer) };
+}
+
+/** Returns one text for each port range of an entry. `parseExemptTraffic` reads each. */
+export function formatExemptTraffic({ peer, ...traffic }: ExemptTraffic): string[] {
+  const suffix = peer === undefined ? "" : `@${peer}`;
+  return formatProtocolPorts(traffic, "protocol-first").map((text) => text + suffix);
+}
+
+/**
+ * Returns the inbound fallback ports that are still open: those that no inbound allow rule lists. A rule
+ * for all ports lists none. A deny rule closes a port only to its own peers, so it does not count here.
+ */
+export function openFallback(
+  rules: readonly DecisionRule[],
+  fallback: readonly ProtocolPorts[],
+): ProtocolPorts[] {
+  const allowing = rules.filter(
+    ({ direction, action }) => direction === RuleDirection.INBOUND && action === RuleAction.ALLOW,
+  );
+  return fallback.flatMap((entry) => {
+    const { protocol } = entry;
+    const naming = allowing.filter((rule) => rule.protocol === protocol);
+    const ports = distinctPortRanges([entry, ...naming], protocol).filter(
+      ({ start }) => lists(entry, start) && !naming.some((rule) => lists(rule, start)),
+    );
+    return ports.length === 0 ? [] : [{ protocol, ports }];
+  });
+}
+
+/**
+ * Returns a host's fallback of one direction as allow rules, to be decided together with `rules`. The
+ * inbound fallback comes after every rule, so any deny rule beats it. The outbound one comes after the
+ * admin tier, because the ordinary tier ends in a denial of whatever it has not allowed.
+ */
+export function fallbackRules(
+  rules: readonly DecisionRule[],
+  direction: RuleDirection,
+  fallback: readonly ProtocolPorts[],
+): BodyRule[] {
+  const isInbound = direction === RuleDirection.INBOUND;
+  return (isInbound ? openFallback(rules, fallback) : fallback).map(({ protocol, ports }) => ({
+    id: FALLBACK_RULE_ID,
+    direction,
+    action: RuleAction.ALLOW,
+    ...FALLBACK_POSITIONS[isInbound ? "inbound" : "outbound"],
+    protocol,
+    ports,
+    peerCidrs: EVERY_ADDRESS,
+  }));
+}
+
+function lists({ ports }: ProtocolPorts, port: number): boolean {
+  return ports.some(({ start, end }) => start <= port && port <= end);
+}

@@ -57,3 +57,26 @@ it.each([
   expect(decideOne(rules, traffic, () => true).allowed).toBe(allowed);
   expect(decideOne(rules, traffic, (each) => each !== deny).allowed).toBe(true);
 });
+
+it("passes closed-in, but not a deny rule behind it", () => {
+  const closedIn = rule({ action: RuleAction.DENY, order: 1, protocol: Protocol.ANY });
+  const deny = rule({
+    ...tcp(1, 22),
+    id: "deny",
+    tier: RuleTier.BASELINE,
+    action: RuleAction.DENY,
+  });
+  const all = rule({ id: "all" });
+  const rules = [all, closedIn, deny];
+  const decided = (port, ...missed) =>
+    decideOne(
+      [...rules, ...fallbackRules(rules, INBOUND, [tcp(22, 23)])],
+      { direction: INBOUND, protocol: Protocol.TCP, port },
+      ({ id }) => !missed.includes(id),
+    ).rule.id;
+  expect(decided(22)).toBe("all");
+  expect(decided(22, "all")).toBe("deny");
+  expect(decided(22, "all", "deny")).toBe("fallback");
+  expect(decided(23, "all")).toBe("fallback");
+  expect(decided(21, "all")).toBe("r");
+});

@@ -2,6 +2,7 @@
 import { packetCidr, parsePrefix } from "@ringwall/addresses";
 import {
   formatProtocolPorts,
+  Protocol,
   type ProtocolPorts,
   parseProtocolPorts,
   RuleAction,
@@ -26,6 +27,8 @@ const EVERY_ADDRESS: readonly string[] = ["0.0.0.0/0", "::/0"];
 /** Where a fallback stands among a policy's rules. */
 const FALLBACK_POSITIONS = {
   inbound: { tier: RuleTier.DEFAULT, order: Number.MAX_SAFE_INTEGER },
+  /** After the ordinary allow rules, which have order 0, and before `closed-in`, which has 1. */
+  closedInbound: { tier: RuleTier.ORDINARY, order: 0.5 },
   outbound: { tier: RuleTier.ORDINARY, order: -1 },
 };
 
@@ -70,25 +73,56 @@ export function openFallback(
 }
 
 /**
- * Returns a host's fallback of one direction as allow rules, to be decided together with `rules`. The
- * inbound fallback comes after every rule, so any deny rule beats it. The outbound one comes after the
- * admin tier, because the ordinary tier ends in a denial of whatever it has not allowed.
+ * Returns a host's fallback of one direction as rules, to be decided together with `rules`. The inbound
+ * fallback comes after every rule, so any deny rule beats it. The outbound one comes after the admin
+ * tier, because the ordinary tier ends in a denial of whatever it has not allowed.
+ *
+ * `closed-in` is no deny that anybody wrote, so it must not close the port. If `rules` have it, the
+ * fallback comes just before it, behind copies of the later tiers' deny rules for these ports.
  */
-export function fallbackRules(
-  rules: readonly DecisionRule[],
+export function fallbackRules<Rule extends DecisionRule>(
+  rules: readonly Rule[],
   direction: RuleDirection,
   fallback: readonly ProtocolPorts[],
-): BodyRule[] {
-  const isInbound = direction === RuleDirection.INBOUND;
-  return (isInbound ? openFallback(rules, fallback) : fallback).map(({ protocol, ports }) => ({
+): (Rule | BodyRule)[] {
+  const allow = (traffic: ProtocolPorts, position: keyof typeof FALLBACK_POSITIONS): BodyRule => ({
     id: FALLBACK_RULE_ID,
     direction,
     action: RuleAction.ALLOW,
-    ...FALLBACK_POSITIONS[isInbound ? "inbound" : "outbound"],
-    protocol,
-    ports,
+    ...FALLBACK_POSITIONS[position],
+    protocol: traffic.protocol,
+    ports: traffic.ports,
     peerCidrs: EVERY_ADDRESS,
-  }));
+  });
+  if (direction !== RuleDirection.INBOUND) return fallback.map((each) => allow(each, "outbound"));
+  const open = openFallback(rules, fallback);
+  const denies = rules.filter(
+    (rule) => rule.direction === direction && rule.action === RuleAction.DENY,
+  );
+  // `closed-in` is the only deny rule of the ordinary tier.
+  if (!denies.some(({ tier }) => tier === RuleTier.ORDINARY))
+    return open.map((each) => allow(each, "inbound"));
+  const copies = denies
+    .filter(({ tier }) => tier > RuleTier.ORDINARY)
+    .flatMap((rule) =>
+      open.flatMap((entry) => {
+        const ports = coveredPorts(rule, entry);
+        const { protocol } = entry;
+        return ports.length === 0
+          ? []
+          : [{ ...rule, ...FALLBACK_POSITIONS.closedInbound, protocol, ports }];
+      }),
+    );
+  return [...copies, ...open.map((each) => allow(each, "closedInbound"))];
+}
+
+/** Returns the ports of `entry` to which a rule applies. */
+function coveredPorts(rule: ProtocolPorts, entry: ProtocolPorts): ProtocolPorts["ports"] {
+  if (rule.protocol !== Protocol.ANY && rule.protocol !== entry.protocol) return [];
+  if (rule.ports.length === 0) return entry.ports;
+  return distinctPortRanges([entry, rule], entry.protocol).filter(
+    ({ start }) => lists(entry, start) && lists(rule, start),
+  );
 }
 
 function lists({ ports }: ProtocolPorts, port: number): boolean {

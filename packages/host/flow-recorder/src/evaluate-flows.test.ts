@@ -1,5 +1,6 @@
 import { create } from "@bufbuild/protobuf";
-import { FlowVerdict, Protocol, WorkloadPolicySchema } from "@ringwall/wire";
+import { parseAlwaysAccept, trafficOf } from "@ringwall/nftables";
+import { FlowVerdict, Protocol, RuleDirection, WorkloadPolicySchema } from "@ringwall/wire";
 import { describe, expect, it } from "vitest";
 import { evaluateFlows } from "./evaluate-flows.ts";
 
@@ -44,6 +45,23 @@ describe("evaluateFlows", () => {
     expect(evaluateFlows(POLICY, [{ protocol: "tcp", port: 22 }], [flow])).toEqual([
       { verdict, ruleId, deniedBy: "" },
     ]);
+  });
+
+  it.each([
+    ["a fallback port", "192.0.2.1/32", 22, FlowVerdict.FALLBACK],
+    ["a fallback port that a rule lists", "192.0.2.1/32", 80, FlowVerdict.NOT_ALLOWED],
+    ["a peer of that rule", "10.0.0.2/32", 80, FlowVerdict.ALLOWED],
+    ["an entry's prefix", "198.51.100.7/32", 9100, FlowVerdict.ALWAYS_ACCEPTED],
+    ["an address outside that prefix", "198.51.100.200/32", 9100, FlowVerdict.NOT_ALLOWED],
+    ["a source that it covers in part", "198.51.100.0/24", 9100, FlowVerdict.UNSPECIFIED],
+  ])("applies the host's exemptions to %s", (_what, cidr, port, verdict) => {
+    const [source = "", length = ""] = cidr.split("/");
+    const flows = [{ source, length: Number(length), protocol: 6, port }];
+    const exempt = parseAlwaysAccept("tcp/9100@198.51.100.0/25");
+    const fallback = parseAlwaysAccept("tcp/22,tcp/80").map(trafficOf);
+    expect(
+      evaluateFlows(POLICY, exempt, flows, RuleDirection.INBOUND, "host", fallback),
+    ).toMatchObject([{ verdict }]);
   });
 
   it.each([

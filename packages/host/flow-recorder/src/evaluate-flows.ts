@@ -4,9 +4,13 @@ import { type AlwaysAccept, L4, peerCover, trafficOf } from "@ringwall/nftables"
 import {
   appliesTo,
   type BodyRule,
+  compareRules,
   type DecisionRule,
   decideOne,
   distinctPortRanges,
+  type ExemptTraffic,
+  FALLBACK_RULE_ID,
+  fallbackRules,
   hasDomain,
   type PolicyInput,
   rulesInOrder,
@@ -55,9 +59,11 @@ interface Source extends AddressRange {
   readonly isV6: boolean;
 }
 
+const EVERY_ADDRESS: readonly string[] = ["0.0.0.0/0", "::/0"];
 const EXEMPT: FlowEvaluation = { verdict: FlowVerdict.ALWAYS_ACCEPTED, ruleId: "", deniedBy: "" };
 const UNSPECIFIED: FlowEvaluation = { verdict: FlowVerdict.UNSPECIFIED, ruleId: "", deniedBy: "" };
 const UNKNOWN: FlowEvaluation = { ...UNSPECIFIED, verdict: FlowVerdict.UNKNOWN };
+const FALLBACK: FlowEvaluation = { ...UNSPECIFIED, verdict: FlowVerdict.FALLBACK };
 
 /** A rule without its interfaces, because flows record none. */
 interface FlowRule extends BodyRule {
@@ -67,7 +73,8 @@ interface FlowRule extends BodyRule {
 /** The rules that apply to one protocol and port. */
 interface TrafficClass {
   readonly traffic: Traffic;
-  readonly isExempt: boolean;
+  readonly exemptions: readonly BodyRule[];
+  /** In evaluation order, with those of the fallback. */
   readonly rules: readonly FlowRule[];
 }
 
@@ -77,6 +84,9 @@ interface TrafficClass {
  * lacks: its ICMP type or SCTP port, or its address within an aggregated prefix. It is UNKNOWN if
  * only a name or an interface could allow the flow. Each peer list is scanned once
  * for all flows, because peers may far outnumber flows.
+ *
+ * @param exempt The traffic that no rule can deny.
+ * @param fallback The host's fallback. A flow that passes only through it has the verdict FALLBACK.
  */
 export function evaluateFlows(
   policy: PolicyInput,
@@ -84,12 +94,18 @@ export function evaluateFlows(
   flows: readonly EvaluatedFlow[],
   direction: RuleDirection = RuleDirection.INBOUND,
   workload: "host" | "guest" = "host",
+  fallback: readonly ProtocolPorts[] = [],
 ): readonly FlowEvaluation[] {
-  const rules = rulesInOrder(policy, direction).flatMap(({ interfaces, ...rule }): FlowRule[] =>
+  const own = rulesInOrder(policy, direction).flatMap(({ interfaces, ...rule }): FlowRule[] =>
     interfaces && workload === "guest"
       ? []
       : [{ ...rule, needsInterface: interfaces !== undefined }],
   );
+  const rules = [
+    ...own,
+    ...fallbackRules(own, direction, fallback).map((rule) => ({ ...rule, needsInterface: false })),
+  ];
+  if (rules.length > own.length) rules.sort(compareRules);
   const exemptions = exempt.map((entry) => exemptionRule(trafficOf(entry), direction));
   const sources = sourcesOf(flows);
   const coverage = new Map<readonly string[], SourceCoverage>();
@@ -112,7 +128,7 @@ function classify(
   flow: EvaluatedFlow,
   direction: RuleDirection,
   rules: readonly FlowRule[],
-  exemptions: readonly DecisionRule[],
+  exemptions: readonly BodyRule[],
 ): TrafficClass[] {
   const protocol = protocolOfIpNumber(flow.protocol);
   return possiblePorts(flow, [...rules, ...exemptions]).map((port) => {
@@ -122,7 +138,7 @@ function classify(
     const applies = (rule: DecisionRule) => appliesTo(rule, traffic) || appliesTo(rule, dialled);
     return {
       traffic,
-      isExempt: exemptions.some(applies),
+      exemptions: exemptions.filter(applies),
       rules: rules.filter(applies).map((rule) => ({ ...rule, ports: [] })),
     };
   });
@@ -146,11 +162,28 @@ function possiblePorts(flow: FlowKey, rules: readonly ProtocolPorts[]): number[]
 }
 
 function evaluateClass(
-  { traffic, isExempt, rules }: TrafficClass,
+  { traffic, exemptions, rules }: TrafficClass,
   flow: EvaluatedFlow,
   coverageOf: (rule: BodyRule) => SourceCoverage,
 ): FlowEvaluation {
-  if (isExempt) return EXEMPT;
+  const exempts = (share: keyof SourceCoverage) =>
+    exemptions.some((each) => coverageOf(each)[share].has(sourceCidr(flow)));
+  if (exempts("whole")) return EXEMPT;
+  const own = rules.filter(({ id }) => id !== FALLBACK_RULE_ID);
+  const byRules = evaluateRules(traffic, own, flow, coverageOf);
+  if (byRules.verdict === FlowVerdict.ALLOWED) return byRules;
+  const result =
+    own.length === rules.length ? byRules : evaluateRules(traffic, rules, flow, coverageOf);
+  if (result.ruleId === FALLBACK_RULE_ID) return FALLBACK;
+  return exempts("part") ? UNSPECIFIED : result;
+}
+
+function evaluateRules(
+  traffic: Traffic,
+  rules: readonly FlowRule[],
+  flow: EvaluatedFlow,
+  coverageOf: (rule: BodyRule) => SourceCoverage,
+): FlowEvaluation {
   const [source, names] = [sourceCidr(flow), flow.names ?? []];
   const isWhole = (rule: BodyRule) => coverageOf(rule).whole.has(source) || hasDomain(rule, names);
   const { allowed, rule } = decideOne(
@@ -180,9 +213,10 @@ function combine(evaluations: readonly FlowEvaluation[]): FlowEvaluation {
   return others.every(({ verdict }) => verdict === first.verdict) ? first : UNSPECIFIED;
 }
 
-function exemptionRule(traffic: ProtocolPorts, direction: RuleDirection): DecisionRule {
+function exemptionRule({ peer, ...traffic }: ExemptTraffic, direction: RuleDirection): BodyRule {
   return {
     ...traffic,
+    peerCidrs: peer === undefined ? EVERY_ADDRESS : [peer],
     id: "",
     direction,
     action: RuleAction.ALLOW,

@@ -1,4 +1,5 @@
 import type { AgentTraffic, AlwaysAccept } from "@ringwall/nftables";
+import type { ProtocolPorts } from "@ringwall/wire";
 
 /** The host's own settings, which shape the script together with the policy. */
 export interface CompileOptions {
@@ -6,6 +7,10 @@ export interface CompileOptions {
   readonly alwaysAccept?: readonly AlwaysAccept[];
   /** Outbound traffic that any process may send under any policy. Default: DNS. */
   readonly alwaysSend?: readonly AlwaysAccept[];
+  /** Inbound ports that are open after all rules, unless an allow rule lists them. Default: none. */
+  readonly fallback?: readonly ProtocolPorts[];
+  /** Outbound traffic that only the admin tier can deny. Default: none. */
+  readonly fallbackSend?: readonly ProtocolPorts[];
   /** The agent's own connections, which outbound rules never deny. Default: none. */
   readonly agent?: AgentTraffic;
   /** True if the agent enforces guests. The policy then leaves traffic to them and through Services alone. */

@@ -1,11 +1,10 @@
 /** The traffic that a host exempts from its policy: `--always-accept` and `--always-send`. */
 
 import { AgentError } from "@ringwall/basics";
+import { type ExemptTraffic, formatExemptTraffic, parseExemptTraffic } from "@ringwall/rendered";
 import {
-  formatProtocolPorts,
   type ProtocolPorts,
   parseProtocol,
-  parseProtocolPorts,
   protocolHasPorts,
   protocolName,
   protocolProblem,
@@ -19,6 +18,8 @@ export interface AlwaysAccept {
   readonly port: number;
   /** Port ranges or ICMP types. Empty for the whole protocol. */
   readonly ports?: ProtocolPorts["ports"];
+  /** The canonical prefix of the other end. Absent for any address. */
+  readonly peer?: string;
 }
 
 /** DNS over UDP and TCP. */
@@ -31,7 +32,7 @@ export const DNS: readonly AlwaysAccept[] = [
 const NO_DNS = "no-dns";
 
 /**
- * Parses the traffic that is accepted under any policy: entries such as `tcp/22`, `68/udp` or `vrrp`,
+ * Parses the traffic that is accepted under any policy: entries such as `tcp/22`, `68/udp` or `vrrp@10.0.0.0/24`,
  * separated by commas or newlines. `#` starts a comment. Throws AgentError `option-invalid`.
  */
 export function parseAlwaysAccept(text: string): readonly AlwaysAccept[] {
@@ -51,15 +52,15 @@ export function parseAlwaysSend(text: string): readonly AlwaysAccept[] {
 
 /** Formats always-accept or always-send entries as a comma-separated list. */
 export function formatAlwaysAccept(ports: readonly AlwaysAccept[]): string {
-  return ports.flatMap((each) => formatProtocolPorts(trafficOf(each), "protocol-first")).join(",");
+  return ports.flatMap((each) => formatExemptTraffic(trafficOf(each))).join(",");
 }
 
 /** Returns the traffic that an entry covers. Throws AgentError `option-invalid`. */
-export function trafficOf({ protocol: name, port, ports }: AlwaysAccept): ProtocolPorts {
+export function trafficOf({ protocol: name, port, ports, peer }: AlwaysAccept): ExemptTraffic {
   const protocol = parseProtocol(name);
   if (protocol === undefined) throw new AgentError("option-invalid", protocolProblem(name));
-  if (ports !== undefined) return { protocol, ports };
-  return { protocol, ports: protocolHasPorts(protocol) ? [{ start: port, end: port }] : [] };
+  const single = protocolHasPorts(protocol) ? [{ start: port, end: port }] : [];
+  return { protocol, ports: ports ?? single, ...(peer !== undefined && { peer }) };
 }
 
 function splitEntries(text: string): string[] {
@@ -75,16 +76,17 @@ function parseEntry(option: string, entry: string): AlwaysAccept {
   const invalid = (problem: string) =>
     new AgentError("option-invalid", `${option} entry "${entry}" is not valid: ${problem}`);
   // Someone who writes 22 means SSH. Reading it as an IP protocol would lock them out.
-  if (/^\d+$/.test(entry)) {
+  if (/^\d+\s*(@|$)/.test(entry)) {
     throw invalid("write a port as tcp/22 or udp/53, and an IP protocol number as ip-89");
   }
-  const parsed = parseProtocolPorts(entry);
+  const parsed = parseExemptTraffic(entry);
   if (typeof parsed === "string") throw invalid(parsed);
-  const { ports } = parsed;
+  const { ports, peer } = parsed;
+  const limit = peer === undefined ? {} : { peer };
   const protocol = protocolName(parsed.protocol);
   const [range] = protocolHasPorts(parsed.protocol) ? ports : [];
   if (range?.start === 0) throw invalid("ports are from 1 to 65535");
   return range !== undefined && range.start === range.end
-    ? { protocol, port: range.start }
-    : { protocol, port: 0, ports };
+    ? { protocol, port: range.start, ...limit }
+    : { protocol, port: 0, ports, ...limit };
 }

@@ -33,8 +33,10 @@ export { delta, diff } from "./diff.ts";
 export { bodyDigest, bodyDigestBytes, digestOfManifest, encodeManifest } from "./digest.ts";
 export { equal } from "./equal.ts";
 export { RenderedError, type RenderedErrorCode } from "./errors.ts";
+export { withExpiredPeers } from "./expired-peers.ts";
 export { guestBitmap, type SteppedHead, steppedGuests, stepsDigest } from "./guest-steps.ts";
 export { manifestOf } from "./manifest-of.ts";
+export { EXPIRED_PEERS_PREFIX } from "./markers.ts";
 export { marshal, type Ordering, unmarshal, writeOrdering } from "./marshal.ts";
 export {
   NODE_ROUTE_PREFIX,
@@ -64,4 +66,4 @@ export {
   withWideSets,
 } from "./wide-sets.ts";
 export { varintBytes, WireWriter } from "./wire-writer.ts";
-export { withProjectMarkers, withRules } from "./with-rules.ts";
+export { withMarkers, withRules } from "./with-rules.ts";

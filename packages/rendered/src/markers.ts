@@ -13,10 +13,14 @@ import type { ResolvedRule, WorkloadPolicy } from "@ringwall/wire";
 
 export const MARKER_PREFIXES = { pods: "new-pods:", containers: "containers:" } as const;
 
+/** Begins the id of the one kind of marker that has peers: see expired-peers.ts. */
+export const EXPIRED_PEERS_PREFIX = "~expired:";
+
 const PREFIXES = Object.values(MARKER_PREFIXES);
 
 /** True for an entry of `inboundRules` that is a marker. */
 export function isMarker({ ruleId, peerCidrs }: ResolvedRule): boolean {
+  if (ruleId.startsWith(EXPIRED_PEERS_PREFIX)) return true;
   return peerCidrs.length === 0 && PREFIXES.some((prefix) => ruleId.startsWith(prefix));
 }
 

@@ -14,10 +14,10 @@ import type { BodyRule } from "./decide/body-rules.ts";
 import { isMarker, MARKER_PREFIXES } from "./markers.ts";
 import { peerSet } from "./sets.ts";
 
-/** Adds the markers of container projects from `source` to a policy that has none. */
-export function withProjectMarkers(policy: WorkloadPolicy, source: WorkloadPolicy): WorkloadPolicy {
+/** Adds the markers of container projects and expired peers from `source` to a policy that has none. */
+export function withMarkers(policy: WorkloadPolicy, source: WorkloadPolicy): WorkloadPolicy {
   const markers = source.inboundRules.filter(
-    (rule) => isMarker(rule) && rule.ruleId.startsWith(MARKER_PREFIXES.containers),
+    (rule) => isMarker(rule) && !rule.ruleId.startsWith(MARKER_PREFIXES.pods),
   );
   if (markers.length === 0) return policy;
   return canonical({ ...policy, inboundRules: [...policy.inboundRules, ...markers] });

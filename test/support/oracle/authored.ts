@@ -96,6 +96,21 @@ export function selectedAddresses(
     .flatMap(({ workload }) => workload.addresses.filter((each) => counts(workload, each)));
 }
 
+/** Returns the addresses, as other hosts see them, of the selected workloads whose agents are merely silent. */
+export function lapsedAddresses({ workloads }: PeerSpec, members: readonly Member[]): string[] {
+  const isLapsed = ({ presence, isLapsed, host }: WorkloadSpec) =>
+    presence === "expired" &&
+    isLapsed &&
+    (host === undefined ||
+      members.some(({ workload }) => workload.id === host && workload.isLapsed));
+  return members
+    .filter(({ workload }) => isLapsed(workload))
+    .filter(({ labels }) => workloads !== undefined && selects(workloads, labels))
+    .flatMap(({ workload: { addresses, local } }) =>
+      addresses.filter((each) => !local?.addresses.includes(each)),
+    );
+}
+
 /** Returns the prefixes that a peer names directly or through a group, before `except`. */
 export function namedPrefixes(
   { cidr, addressGroup }: PeerSpec,

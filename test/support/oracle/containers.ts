@@ -14,8 +14,9 @@ export function membersOf(
     const host = fleet.find(({ id }) => id === workload.host);
     const grants = grantsOn(host, container.project, configuration);
     const mayServe = grants.length > 0 && namespaceOf(grants) === container.namespace;
+    const { isLapsed: _, ...withdrawn } = workload;
     const granted: WorkloadSpec = {
-      ...workload,
+      ...(grants.length > 0 ? workload : withdrawn),
       labels: { ...labelsOf(grants), ...workload.labels },
       rows: mayServe ? workload.rows : [],
       presence: grants.length > 0 ? workload.presence : "expired",

@@ -21,13 +21,13 @@ export interface ExceededLimit {
   readonly allowed: number;
 }
 
-/** Returns the first limit that the policy exceeds, or undefined. Quarantines and followed routes do not count. */
+/** Returns the first limit that the policy exceeds, or undefined. Quarantines, expired peers and followed routes do not count. */
 export function refusalOf(
   mode: EnforcementMode,
   all: readonly OracleRule[],
   routes: readonly OracleRoute[],
 ): ExceededLimit | undefined {
-  const rules = all.filter(({ isQuarantine }) => !isQuarantine);
+  const rules = all.filter(({ isQuarantine, isExpiredPeers }) => !isQuarantine && !isExpiredPeers);
   const counts = rules.map(({ peerCidrs }) => peerCidrs.length);
   const total = counts.reduce((sum, count) => sum + count, 0);
   const endpoints = routes

@@ -6,6 +6,7 @@ import {
   authoredOf,
   closes,
   type Direction,
+  lapsedAddresses,
   type Member,
   namedPrefixes,
   selectedAddresses,
@@ -25,6 +26,8 @@ export interface OracleRule {
   readonly ordered: OracleOrdering | undefined;
   /** Set for a quarantine's rule. */
   readonly isQuarantine?: true;
+  /** Set for the marker that lists an allow rule's expired peers. */
+  readonly isExpiredPeers?: true;
 }
 
 /** The fields of an `OrderedRule` other than its match. */
@@ -79,7 +82,7 @@ function rulesOnHost(
         const text = JSON.stringify([rule.action, rule.direction, rule.peers]);
         const peerCidrs = peerLists.get(text) ?? peersOf(rule, configuration, members, owner);
         peerLists.set(text, peerCidrs);
-        return render(rule, peerCidrs);
+        return [...render(rule, peerCidrs), ...expiredPeers(rule, members)];
       }),
     }));
   return ({ labels, workload }) => {
@@ -100,6 +103,23 @@ function rulesOnHost(
 function marker(id: string): OracleRule[] {
   const rule = { id, order: 0, peers: [], entries: [{ protocol: "tcp" }] };
   return render({ ...rule, direction: "inbound", action: "allow", tier: "ordinary" }, []);
+}
+
+function expiredPeers(
+  { id, action, peers, entries }: Authored,
+  members: readonly Member[],
+): OracleRule[] {
+  if (action !== "allow" || entries.length === 0) return [];
+  const texts = peers.flatMap((peer) => lapsedAddresses(peer, members)).map(peerText);
+  if (texts.length === 0) return [];
+  const peerCidrs = [...new Set(texts)].sort(byBytes);
+  const ports = [{ start: 0, end: 0 }];
+  return marker(`~expired:${id}`).map((rule) => ({
+    ...rule,
+    ports,
+    peerCidrs,
+    isExpiredPeers: true,
+  }));
 }
 
 function closing(id: string, direction: Direction): OracleRule[] {

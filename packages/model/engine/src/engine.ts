@@ -253,6 +253,7 @@ export class Engine {
       const keepsBody = wideSets.has(source) ? bodies.keepsBody.bind(bodies) : undefined;
       workloads = Math.max(workloads, classes.peersChanged(source, keepsBody));
     }
+    for (const source of peers.expired.changed) classes.peersChanged(source);
     for (const list of decisions.update()) {
       workloads = Math.max(workloads, classes.routesChanged(list.index));
     }

@@ -160,6 +160,7 @@ export class EngineState {
   /** Discards the state retained from before the last flush, and frees unreferenced objects. */
   *collectGarbage(): Generator<void, void> {
     this.peers.sets.discardPrevious();
+    this.peers.expired.discardPrevious();
     this.sitePeers.discardPrevious();
     this.wideSets.discardPrevious();
     this.buckets.sets.discardPrevious();

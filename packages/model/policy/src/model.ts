@@ -393,6 +393,8 @@ export interface WorkloadSpec {
   readonly presence: "live" | "stale" | "draining" | "expired";
   /** Set if only its lease has expired: the host was neither revoked nor drained. */
   readonly mayReturn?: true;
+  /** Set if it is expired, but not revoked. For a guest, that holds only together with its host's flag. */
+  readonly isLapsed?: true;
   /** Set while a serving host's agent is not heard. */
   readonly silence?: "stopped" | "silent";
   /** The addresses at which the health check of all its rows passes. Absent without such a check. */

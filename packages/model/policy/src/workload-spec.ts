@@ -58,6 +58,8 @@ export function workloadSpec(record: WorkloadRecord): WorkloadSpec {
     presence: presenceName(record.presence),
     enforced: record.enforced,
     ...(record.host !== "" && { host: record.host }),
+    ...(record.presence === Presence.EXPIRED &&
+      (record.keys.length > 0 || record.host !== "") && { isLapsed: true }),
     ...(record.rows.length > 0 &&
       record.host === "" &&
       record.node !== "" && { node: record.node }),

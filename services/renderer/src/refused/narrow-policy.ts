@@ -4,7 +4,7 @@ import {
   marshal,
   namedNodeRoute,
   rulesInOrder,
-  withProjectMarkers,
+  withMarkers,
   withRules,
 } from "@ringwall/rendered";
 import { type OutboundRoute, RuleDirection, type WorkloadPolicy } from "@ringwall/wire";
@@ -18,7 +18,7 @@ const DIRECTIONS = [RuleDirection.INBOUND, RuleDirection.OUTBOUND];
  * Removes from `last` whatever `wanted` does not allow: rules, ports, peers and route endpoints.
  * Then adds the denials of `wanted` that fit within the limits. The mode stays, and the result allows
  * no connection that `last` denies. The container projects are those of `wanted`, because a host
- * would open the containers of a project that it lacks.
+ * would open the containers of a project that it lacks. So are the expired peers.
  */
 export function narrowPolicy(last: WorkloadPolicy, wanted: WorkloadPolicy): WorkloadPolicy {
   const members = new MemberSets();
@@ -27,11 +27,11 @@ export function narrowPolicy(last: WorkloadPolicy, wanted: WorkloadPolicy): Work
     narrowRules(rulesInOrder(last, direction), wantedRules[at] ?? [], members),
   );
   const routed = { ...last, outboundRoutes: narrowRoutes(last, wanted, members) };
-  const narrowed = withProjectMarkers(withRules(routed, rules), wanted);
+  const narrowed = withMarkers(withRules(routed, rules), wanted);
   if (!hasOrderedRules(wanted)) return narrowed;
   const budget = new SizeBudget(rules, marshal(narrowed).length);
   const denying = withRules(routed, addDenials(rules, wantedRules.flat(), budget));
-  return withProjectMarkers(denying, wanted);
+  return withMarkers(denying, wanted);
 }
 
 /**

@@ -262,6 +262,7 @@ export function specOf(record: WorkloadRecord): WorkloadSpec {
     presence: PRESENCES[presence] ?? "live",
     enforced,
     ...(presence === Presence.EXPIRED && keys.length > 0 && !draining && { mayReturn: true }),
+    ...(presence === Presence.EXPIRED && keys.length > 0 && { isLapsed: true }),
     ...(silence === Silence.STOPPED && { silence: "stopped" }),
     ...(silence === Silence.SILENT && { silence: "silent" }),
     ...(check && { passing: check.passing }),

@@ -49,7 +49,11 @@ export class Bodies {
 
   constructor(deps: BodiesDeps) {
     this.#deps = deps;
-    this.#sets = { peers: deps.peers.sets, endpoints: deps.buckets.sets };
+    this.#sets = {
+      peers: deps.peers.sets,
+      endpoints: deps.buckets.sets,
+      expired: deps.peers.expired,
+    };
     this.#namedSets = { ...this.#sets, peers: deps.wideSets.view };
   }
 
@@ -116,7 +120,7 @@ export class Bodies {
 
   #setsOf({ site, takesWideSets }: BodyParts): BodySets {
     if (site === undefined) return takesWideSets ? this.#namedSets : this.#sets;
-    return { peers: this.#deps.sitePeers.viewOf(site), endpoints: this.#sets.endpoints };
+    return { ...this.#sets, peers: this.#deps.sitePeers.viewOf(site) };
   }
 
   /** Writes the bytes that the digest of a class's body is computed from. */
@@ -128,14 +132,17 @@ export class Bodies {
 
   #objects(digest: string, policyClass: BodyParts, moment: FlushPhase): readonly ContentObject[] {
     const sets = this.#setsOf(policyClass);
-    const { peers, endpoints } = sets;
+    const { peers, endpoints, expired } = sets;
     const encode = () => {
       this.#writer.reset();
       writeManifest(policyClass, moment, sets, this.#writer);
       return this.#writer.copy();
     };
     const objects: ContentObject[] = [{ digest, encode }];
-    for (const { source } of policyClass.list.rules) objects.push(peers.object(source, moment));
+    for (const { source } of policyClass.list.rules) {
+      objects.push(peers.object(source, moment));
+      if (expired.hasAny(source, moment)) objects.push(expired.sets.object(source, moment));
+    }
     for (const { content } of policyClass.routes.rendered[moment]) {
       for (const { set } of content[moment].splits) objects.push(endpoints.object(set, moment));
     }
@@ -151,7 +158,7 @@ export class Bodies {
     }
     const wanted = new Set(digests);
     const { buckets, peers, sitePeers, wideSets } = this.#deps;
-    for (const sets of [peers.sets, sitePeers.sets, buckets.sets, wideSets]) {
+    for (const sets of [peers.sets, peers.expired.sets, sitePeers.sets, buckets.sets, wideSets]) {
       for (const { digest, encode } of sets.find(wanted)) found.set(digest, encode());
     }
     return found;

@@ -1,10 +1,12 @@
 import type { PortSpan } from "@ringwall/policy";
 import {
+  EXPIRED_PEERS_PREFIX,
   type WireWriter,
   writeClusterService,
   writeOrdering,
   writeResetConnections,
 } from "@ringwall/rendered";
+import { Protocol } from "@ringwall/wire";
 import type { Decision, RouteContent } from "../routes/decision.ts";
 import { type CompiledRule, renderedRuleId } from "../rules/ruleset.ts";
 import type { FlushPhase } from "../store/string-sets.ts";
@@ -19,6 +21,8 @@ const RULE = { id: 0x0a, protocol: 0x10, port: 0x1a, peers: 0x22 };
 const ROUTE = { outbound: 0x0a, route: 0x12, addressV4: 0x1a, addressV6: 0x22, split: 0x2a };
 const SPLIT = { key: 0x0a, weight: 0x10, endpoints: 0x1a, port: 0x22 };
 const PORT = { start: 0x08, end: 0x10 };
+
+const PORT_ZERO: readonly PortSpan[] = [{ start: 0, end: 0 }];
 
 /** What a body is made of. A policy class has this shape. */
 export interface BodyParts {
@@ -42,11 +46,32 @@ export function writeManifest(
     if (rule.ordering !== undefined) hasOrdered = true;
     else writeRule(rule, sets.peers.digest(rule.source, moment), writer);
   }
+  writeExpiredPeers(list.rules, moment, sets, writer);
   writeRoutes(routes.rendered[moment], moment, sets, writer);
   if (!hasOrdered) return;
   for (const rule of list.rules) {
     if (rule.ordering !== undefined)
       writeRule(rule, sets.peers.digest(rule.source, moment), writer);
+  }
+}
+
+/** Writes one marker for all protocols of each rule that has expired peers. Their ids sort last. */
+function writeExpiredPeers(
+  rules: readonly CompiledRule[],
+  moment: FlushPhase,
+  { expired }: BodySets,
+  writer: WireWriter,
+): void {
+  let previous = "";
+  for (const { authored, source } of rules) {
+    if (!expired.hasAny(source, moment) || authored === previous) continue;
+    previous = authored;
+    const marker = {
+      authored: EXPIRED_PEERS_PREFIX + authored,
+      protocol: Protocol.TCP,
+      ports: PORT_ZERO,
+    };
+    writeMatch(BODY.rule, marker, expired.sets.digest(source, moment), writer);
   }
 }
 
@@ -84,7 +109,12 @@ function writeRule(rule: CompiledRule, peers: string, writer: WireWriter): void 
 }
 
 /** Writes a RuleManifest as a message field. */
-function writeMatch(tag: number, rule: CompiledRule, peers: string, writer: WireWriter): void {
+function writeMatch(
+  tag: number,
+  rule: Pick<CompiledRule, "authored" | "protocol" | "ports">,
+  peers: string,
+  writer: WireWriter,
+): void {
   const begun = writer.begin(tag);
   writer.text(RULE.id, renderedRuleId(rule));
   writer.uint32(RULE.protocol, rule.protocol);

@@ -9,6 +9,7 @@ import {
   writeOrdering,
   writeResetConnections,
 } from "@ringwall/rendered";
+import type { ExpiredPeers } from "../peers/expired-peers.ts";
 import type { PeerView } from "../peers/site-peers.ts";
 import type { Decision, RouteContent } from "../routes/decision.ts";
 import { type CompiledRule, renderedRuleId } from "../rules/ruleset.ts";
@@ -22,6 +23,7 @@ const scratch = new WireWriter();
 export interface BodySets {
   readonly peers: PeerView;
   readonly endpoints: StringSets;
+  readonly expired: ExpiredPeers;
 }
 
 /**

@@ -11,6 +11,7 @@ import { YieldBudget } from "../store/yield-budget.ts";
 import type { Fleet } from "../workloads/fleet.ts";
 import type { Roles } from "../workloads/roles.ts";
 import type { Sites } from "../workloads/sites.ts";
+import { ExpiredPeers } from "./expired-peers.ts";
 import type { PeerSources } from "./peer-sources.ts";
 
 /** Domain-separation byte that precedes a PeerSet when it is hashed. */
@@ -38,6 +39,7 @@ interface PeerSetsDeps {
  */
 export class PeerSets {
   readonly sets: StringSets;
+  readonly expired: ExpiredPeers;
   readonly #deps: PeerSetsDeps;
   /** 1 if a source's set must be rebuilt from scratch. */
   readonly #isStale = new Column();
@@ -47,16 +49,20 @@ export class PeerSets {
   readonly #seen = new ScratchIdSet();
   /** Addresses found so far for the source being rebuilt. */
   readonly #found = new ScratchBuffer();
+  readonly #foundExpired = new Set<number>();
 
   constructor(deps: PeerSetsDeps) {
     this.#deps = deps;
-    this.sets = new StringSets({ type: PEER_SET_TYPE, texts: deps.texts, writer: deps.writer });
+    const options = { type: PEER_SET_TYPE, texts: deps.texts, writer: deps.writer };
+    this.sets = new StringSets(options);
+    this.expired = new ExpiredPeers(new StringSets(options), deps.texts);
   }
 
   /** Frees unreferenced sources and their sets. */
   sweep(): void {
     for (const source of this.#deps.sources.sweep()) {
       this.sets.drop(source);
+      if (this.expired.hasAny(source, "now")) this.expired.sets.drop(source);
       this.#touched.clear(source);
     }
   }
@@ -124,6 +130,8 @@ export class PeerSets {
     this.#isStale.put(source, 0);
     const { texts } = this.#deps;
     const { items, length } = this.#collect(source);
+    if (this.#foundExpired.size > 0 || this.expired.hasAny(source, "now"))
+      yield* this.expired.fill(source, this.#foundExpired);
     if (length > RUN_LENGTH) {
       return this.sets.fill(source, yield* sortStringIds(items.slice(0, length), texts));
     }
@@ -134,14 +142,17 @@ export class PeerSets {
   /** Rechecks a source's touched addresses. Returns true if its set changed. */
   #recheck(source: number): boolean {
     const moved: number[] = [];
+    const movedExpired: number[] = [];
     this.#seen.clear();
     for (let index = this.#touched.length(source) - 1; index >= 0; index--) {
       const text = this.#touched.at(source, index);
-      if (this.#seen.add(text) && this.sets.has(source, text) !== this.#contains(source, text)) {
-        moved.push(text);
-      }
+      if (!this.#seen.add(text)) continue;
+      if (this.sets.has(source, text) !== this.#contains(source, text)) moved.push(text);
+      if (this.expired.sets.has(source, text) !== this.#lacksByExpiry(source, text))
+        movedExpired.push(text);
     }
     this.#touched.truncate(source);
+    this.expired.toggle(source, movedExpired);
     if (moved.length === 0) return false;
     this.sets.toggle(source, moved);
     return true;
@@ -164,6 +175,21 @@ export class PeerSets {
     return false;
   }
 
+  /** True if `text` is the address of a lapsed workload that a source would otherwise select. */
+  #lacksByExpiry(source: number, text: number): boolean {
+    const { fleet, sites, sources } = this.#deps;
+    if (sources.includesExpired(source)) return false;
+    for (let holder = fleet.holderCount(text) - 1; holder >= 0; holder--) {
+      const workload = fleet.holderAt(text, holder);
+      if (!fleet.isLapsed(workload) || sites.hides(workload, text, false)) continue;
+      for (let at = sources.termCount(source) - 1; at >= 0; at--) {
+        const selector = sources.selectorAt(source, at);
+        if (selector >= 0 && this.#selects(selector, workload, true)) return true;
+      }
+    }
+    return false;
+  }
+
   #selects(selector: number, workload: number, withExpired: boolean): boolean {
     const { fleet, labels, roles } = this.#deps;
     if (!withExpired && fleet.isExpired(workload)) return false;
@@ -171,11 +197,12 @@ export class PeerSets {
     return set >= 0 && labels.matches(selector, set);
   }
 
-  /** Returns all addresses and prefixes of a source, unsorted. */
+  /** Returns all addresses and prefixes of a source, unsorted. Fills `#foundExpired` too. */
   #collect(source: number): ScratchBuffer {
     const { fleet, labels, roles, sites, sources } = this.#deps;
     this.#seen.clear();
     this.#found.clear();
+    if (this.#foundExpired.size > 0) this.#foundExpired.clear();
     const withRoutable = sources.includesRoutable(source);
     const withExpired = sources.includesExpired(source);
     for (let term = sources.termCount(source) - 1; term >= 0; term--) {
@@ -188,10 +215,13 @@ export class PeerSets {
         const set = labels.setAt(selector, at);
         for (let member = roles.sets.count(set) - 1; member >= 0; member--) {
           const workload = roles.sets.at(set, member);
-          if (!withExpired && fleet.isExpired(workload)) continue;
+          const isLeftOut = !withExpired && fleet.isExpired(workload);
+          if (isLeftOut && !fleet.isLapsed(workload)) continue;
           for (let address = fleet.addressCount(workload) - 1; address >= 0; address--) {
             const text = fleet.addressAt(workload, address);
-            if (!sites.hides(workload, text, withRoutable)) this.#addFound(text);
+            if (sites.hides(workload, text, withRoutable && !isLeftOut)) continue;
+            if (isLeftOut) this.#foundExpired.add(text);
+            else this.#addFound(text);
           }
         }
       }

@@ -69,7 +69,10 @@ export interface CompileDeps extends CompileContext {
 }
 
 /** Returns a rule's id in the rendered policy. */
-export function renderedRuleId({ authored, protocol }: CompiledRule): string {
+export function renderedRuleId({
+  authored,
+  protocol,
+}: Pick<CompiledRule, "authored" | "protocol">): string {
   return ruleId(authored, protocol);
 }
 

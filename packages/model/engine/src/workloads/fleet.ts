@@ -15,6 +15,7 @@ import { deepEqual } from "../store/deep-equal.ts";
 import { IdAllocator } from "../store/id-allocator.ts";
 import { IntLists } from "../store/int-lists.ts";
 import { itemAt } from "../store/item-at.ts";
+import { SetMultimap } from "../store/set-multimap.ts";
 import { StringIndex } from "../store/string-index.ts";
 import type { StringInterner } from "../store/string-interner.ts";
 import { YieldBudget } from "../store/yield-budget.ts";
@@ -59,6 +60,8 @@ export class Fleet {
   readonly #addresses = new IntLists("in heads");
   /** 1 for an expired workload, which is a peer of deny and pass rules only. */
   readonly #expired = new Column();
+  /** The guests that have `isLapsed`, by their host's id. */
+  readonly #lapsedGuests = new SetMultimap<string, number>();
   /** The workloads that have each address. Nearly always just one. */
   readonly #holders = new IntLists("in heads");
 
@@ -90,6 +93,13 @@ export class Fleet {
 
   isExpired(workload: number): boolean {
     return this.#expired.at(workload) === 1;
+  }
+
+  /** True for an expired workload whose agent, or whose host's agent, is merely silent. */
+  isLapsed(workload: number): boolean {
+    const spec = this.isExpired(workload) ? this.#specs[workload] : undefined;
+    if (!spec?.isLapsed) return false;
+    return spec.host === undefined || this.findSpec(spec.host)?.isLapsed === true;
   }
 
   /** Returns how many addresses a workload has. */
@@ -280,6 +290,9 @@ export class Fleet {
     this.#withdraw(workload, former, before);
     sites.put(workload, spec);
     this.#publish(workload, spec, after);
+    if (former?.isLapsed === spec?.isLapsed) return;
+    for (const guest of this.#lapsedGuests.of(this.name(workload)))
+      this.#deps.addressesMoved(roles.sets.of(guest), this.#addresses.toArray(guest));
   }
 
   /** Takes a workload with label set `set` out of the buckets and peer sets. */
@@ -287,6 +300,7 @@ export class Fleet {
     if (spec === undefined) return;
     const { buckets, texts } = this.#deps;
     buckets.count(workload, spec, set, -1);
+    if (spec.isLapsed && spec.host) this.#lapsedGuests.delete(spec.host, workload);
     const left = this.#addresses.toArray(workload);
     this.#addresses.clear(workload);
     this.#deps.addressesMoved(set, left);
@@ -302,6 +316,7 @@ export class Fleet {
     const { buckets, quarantines, texts } = this.#deps;
     buckets.count(workload, spec, set, 1);
     this.#expired.put(workload, spec.presence === "expired" ? 1 : 0);
+    if (spec.isLapsed && spec.host) this.#lapsedGuests.add(spec.host, workload);
     const held = texts.holdCidrs(quarantines.isolation.peerAddresses(spec));
     for (const text of held) {
       this.#holders.push(text, workload);
@@ -319,6 +334,7 @@ function isSameToOthers(former?: WorkloadSpec, spec?: WorkloadSpec): boolean {
   return (
     former?.presence === spec?.presence &&
     former?.mayReturn === spec?.mayReturn &&
+    former?.isLapsed === spec?.isLapsed &&
     former?.silence === spec?.silence &&
     deepEqual(former?.passing, spec?.passing) &&
     deepEqual(former?.check, spec?.check) &&

@@ -52,7 +52,10 @@ export function isWithdrawn({ container }: WorkloadSpec, grants: Grants): boolea
  */
 export function withinGrants(spec: WorkloadSpec, grants: Grants): WorkloadSpec {
   if (spec.container === undefined) return spec;
-  if (isWithdrawn(spec, grants)) return { ...spec, rows: [], presence: "expired" };
+  if (isWithdrawn(spec, grants)) {
+    const { isLapsed: _, ...rest } = spec;
+    return { ...rest, rows: [], presence: "expired" };
+  }
   const mayServe = spec.rows.length === 0 || spec.container.namespace === grantedNamespace(grants);
   return mayServe ? spec : { ...spec, rows: [] };
 }

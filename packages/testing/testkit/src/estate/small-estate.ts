@@ -80,7 +80,7 @@ export function randomWorkload(
     outbounds: chance.happens(0.5) ? chance.some(OUTBOUNDS, 3) : [],
     presence: chance.happens(0.7) ? "live" : chance.pick(["stale", "draining", "expired"] as const),
     enforced: chance.happens(0.2),
-    ...(chance.happens(0.5) && { mayReturn: true }),
+    ...(chance.happens(0.5) && { mayReturn: true, isLapsed: true }),
     ...(chance.happens(0.3) && { silence: chance.pick(["stopped", "silent"] as const) }),
     ...(chance.happens(0.3) && { passing: own.filter(() => chance.happens(0.5)) }),
   };

@@ -5,6 +5,7 @@
  * - `evaluated`: this table evaluated the connection when it began, whatever the rules are now.
  * - `sent`: the outbound rules evaluated the connection when it began.
  * - `fromGuest`, `intoGuest`: a guest's outbound or inbound rules evaluated it when it began.
+ * - `metOutbound`, `metInbound`: the guests' table was loaded when the first packet reached that chain.
  * - `toOwnGuest`: this host opened the connection to one of its guests.
  * - `toService`: the connection dialled a local address that belongs to a Service (see ipvs.ts).
  * - `handshake`: a table saw the connection's TCP handshake, so conntrack has its true direction.
@@ -42,6 +43,8 @@ const LABELS = {
   ownMapped: 109,
   ownUntranslated: 108,
   seenBeforeNat: 107,
+  metOutbound: 106,
+  metInbound: 105,
 } as const;
 
 /** A conntrack label, as an nft match and as the statement that sets it. */
@@ -57,6 +60,12 @@ function label(bit: number): ConntrackLabel {
 
 /** The labels of connections that a guest's rules have evaluated, by direction. */
 export const GUEST_LABELS = { outbound: label(LABELS.fromGuest), inbound: label(LABELS.intoGuest) };
+
+/** The labels by which the guests' flush guard knows that their table is loaded. */
+export const MET_LABELS = {
+  outbound: label(LABELS.metOutbound),
+  inbound: label(LABELS.metInbound),
+};
 
 /** The labels of connections that skip the guests' chain of that direction. */
 export const SETTLED_LABELS = {
@@ -142,6 +151,9 @@ export const EVALUATED_CONNECTION_RULES = connectionRules(
   label(LABELS.evaluated),
   "baseline: established",
 );
+
+/** Matches a connection that the outbound rules evaluated when it began. */
+export const WAS_SENT = label(LABELS.sent).match;
 
 /** Statement that labels a connection as evaluated by the outbound rules. */
 export const SET_SENT_LABEL = `ct label set ${LABELS.sent}`;

@@ -74,7 +74,7 @@ export const PURGE_MARKER_TTL = "5m";
 export const DETAIL_LIMIT = 256;
 
 /** Maximum JSON length of the host facts stored per agent. */
-export const FACTS_LIMIT = 512;
+export const FACTS_LIMIT = 4096;
 
 /** How long an offline agent stays listed in STATUS. */
 export const OFFLINE_RETENTION_MS = 24 * 3600 * 1000;

@@ -7,7 +7,7 @@ import { bind, openSocket, setOption } from "./libc.ts";
 import { splitDatagram } from "./messages.ts";
 import type { Netns } from "./netns.ts";
 
-const PROTOCOLS = { route: 0, netfilter: 12 } as const;
+const PROTOCOLS = { route: 0, diag: 4, netfilter: 12 } as const;
 export type NetlinkProtocol = keyof typeof PROTOCOLS;
 
 const AF_NETLINK = 16;

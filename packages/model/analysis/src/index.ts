@@ -20,7 +20,14 @@ export {
   type PortShare,
   workloadPairs,
 } from "./connections/connection-matrix.ts";
+export {
+  type FleetExemptions,
+  onlyFallbacks,
+  SSH_FALLBACK,
+} from "./connections/exemption-rules.ts";
+export { type NarrowedFallback, narrowedFallbacks } from "./connections/narrowed-fallbacks.ts";
 export { changesOnceEnforced } from "./connections/once-enforced.ts";
+export { type OpenFallback, openFallbacks } from "./connections/open-fallbacks.ts";
 export type { OutboundChange, OutboundChanges } from "./connections/outbound-changes.ts";
 export {
   type AllowedTraffic,
@@ -61,7 +68,6 @@ export { throughText } from "./explain/phrases.ts";
 export { outsideParts, workloadsIn } from "./explain/prefix-parts.ts";
 export { closedText, formerHoldersText } from "./explain/reasons.ts";
 export { serviceAddressesIn } from "./explain/service-addresses.ts";
-export { overlaps } from "./fleet/agent-report.ts";
 export { tunnelsTo } from "./fleet/cluster-sources.ts";
 export { connectionVerdict } from "./fleet/connection-verdict.ts";
 export {
@@ -74,8 +80,11 @@ export {
   notEnforcedReason,
   sharedNodeOf,
 } from "./fleet/enforcement.ts";
+export { overlaps } from "./fleet/exempt-traffic.ts";
 export {
   type ExemptPorts,
+  type ExemptRange,
+  exemptRanges,
   FleetModel,
   unknownPortsText,
 } from "./fleet/fleet-model.ts";
@@ -104,6 +113,7 @@ export { closingHeldPods } from "./flows/held-pods.ts";
 export type { OmittedFlow } from "./flows/omitted-flows.ts";
 export { protocolOf, recordedPort, targetText } from "./flows/protocol.ts";
 export { withPublishedCalls } from "./flows/published-calls.ts";
+export { recordedFallbacks } from "./flows/recorded-fallbacks.ts";
 export { deletedGuests, isRevisionLabel } from "./flows/replicas.ts";
 export { type FlowRule, ruleForFlow } from "./flows/rule-for-flow.ts";
 export {

@@ -189,7 +189,13 @@ export type { Lack } from "./in-force/triage.ts";
 export {
   type AlwaysAcceptPort,
   alwaysAcceptPorts,
+  exemptText,
+  type FallbackPort,
+  fallbackPorts,
   OWN_HOST_TEXT,
+  openFallbacksOf,
+  toEveryone,
+  unlessDenied,
 } from "./matrix/always-accept.ts";
 export {
   hasFileBackend,

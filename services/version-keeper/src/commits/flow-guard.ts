@@ -6,6 +6,7 @@ import {
   destinationNames,
   FleetTooLargeError,
   namesText,
+  SSH_FALLBACK,
   targetText,
 } from "@ringwall/analysis";
 import { abbreviateLines, isoTime, timeText } from "@ringwall/basics";
@@ -156,7 +157,17 @@ function describeFlow(
 
 function closesAnything({ request, before, after, workloads }: GuardedDraft): boolean {
   try {
-    const { inbound, outbound } = closingWorkloads(before, after, workloads, request.weakens);
+    // A first rule for SSH closes it to all others. Only the flow-keeper knows whether they use it.
+    const fallbacks = new Map(
+      workloads.flatMap(({ id, host }) => (host ? [] : [[id, SSH_FALLBACK]])),
+    );
+    const { inbound, outbound } = closingWorkloads(
+      before,
+      after,
+      workloads,
+      request.weakens,
+      fallbacks,
+    );
     const held = closingHeldPods(before, after, workloads, request.weakens);
     return inbound.length + outbound.length + held.length > 0;
   } catch (error) {

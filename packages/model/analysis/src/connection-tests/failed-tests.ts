@@ -63,8 +63,7 @@ type Failure = Omit<FailedTest, "document" | "test">;
 /**
  * Runs a configuration's connection tests against the rules of both ends, for every matching pair,
  * as if every workload were enforced. With `before`, `isNew` marks the failures that the change
- * causes. The model's always-accept ports count as allowed inbound, and its always-send ports as
- * allowed outbound where a test expects a denial. A guest accepts everything from its host, and a
+ * causes. What the model's hosts pass without a rule counts as allowed. A guest accepts everything from its host, and a
  * host-network pod counts as its node. An assertion must also hold for the `GuestCases`. A
  * connection passes if it does through some interface. With `needsEnforcement`, only the rules of a
  * workload that is known to enforce them prove a denial.
@@ -96,7 +95,6 @@ class TestEvaluator {
   /** The tests that existed before the change, as JSON. */
   readonly #known: ReadonlySet<string>;
   readonly #senders = memoize((_rules: RuleSide) => new Map<string | undefined, Senders>());
-  readonly #alwaysSend: readonly Grant[];
   /** Why a workload's rules prove no denial, by its id. */
   readonly #unenforced = new Map<string, string>();
 
@@ -122,13 +120,9 @@ class TestEvaluator {
         model.networkOwnerOf(id) === id ? [] : model.networkOwnerOf(id),
       ),
     ]);
-    const ranges = [
-      ...tests.flatMap(({ allowed = [], denied = [] }) =>
-        [...allowed, ...denied].map(targetRanges),
-      ),
-      ...model.alwaysAccept.values(),
-      ...model.alwaysSend.values(),
-    ];
+    const ranges = tests.flatMap(({ allowed = [], denied = [] }) =>
+      [...allowed, ...denied].map(targetRanges),
+    );
     this.#fleet = new ComparedFleet(before ?? configuration, configuration, workloads, {
       selectors: parties.flatMap((party) => (party.workloads ? [party.workloads] : [])),
       prefixes: [
@@ -137,6 +131,7 @@ class TestEvaluator {
       ],
       protocols: [...new Set([...ranges.flat(), ...published].map(({ protocol }) => protocol))],
       bySite: sites.size > 0,
+      exemptions: model.exemptions,
     });
     this.#parties = new TestParties(this.#fleet, workloads, model);
     for (const [at, { id }] of needsEnforcement ? workloads.entries() : []) {
@@ -154,7 +149,6 @@ class TestEvaluator {
     this.#sites = new SiteReach(this.#fleet, workloads, model);
     this.#before = before && this.#fleet.before;
     this.#known = new Set(before && testsOf(before).map((test) => JSON.stringify(test)));
-    this.#alwaysSend = this.#fleet.hasOutbound ? this.#parties.sendGrants() : [];
   }
 
   evaluate(test: ConnectionTestSpec): Failure[] {
@@ -301,13 +295,10 @@ class TestEvaluator {
       forwarded === undefined
         ? atEnd
         : atEnd.map((grant) => ({ ...grant, peers: grant.peers & forwarded }));
-    const send = (grants: readonly Grant[], member: number) => {
-      if (endpoint === undefined || !hasOutbound) return grants;
-      const sent = this.#restrict(rules, grants, member, group, name);
-      // One class can mix workloads with and without the exemption, so it never proves `allowed`.
-      if (check.mustPass || group !== undefined) return sent;
-      return [...sent, ...intersectGrants(grants, this.#alwaysSend)];
-    };
+    const send = (grants: readonly Grant[], member: number) =>
+      endpoint === undefined || !hasOutbound
+        ? grants
+        : this.#restrict(rules, grants, member, group, name);
     const direct = { accepted, passing: send(accepted, endpoint?.member ?? 0), send };
     const passing = [...this.#sites.passing(rules, destination, direct), ...fromHost];
     return [

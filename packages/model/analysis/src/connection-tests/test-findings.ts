@@ -9,7 +9,6 @@ import type {
 } from "@ringwall/policy";
 import {
   type AssembledConfiguration,
-  containsTraffic,
   DOMAIN_PREFIX,
   locateFindings,
   parseNamedDestination,
@@ -21,7 +20,8 @@ import { ANY_PATTERN } from "../connections/conditions.ts";
 import { EVERY_PREFIX } from "../connections/name-addresses.ts";
 import { ExplainError, explainConnection } from "../explain/explain-connection.ts";
 import { ruleLabel } from "../explain/explanation.ts";
-import { type ExemptPorts, type FleetModel, RULES_ONLY } from "../fleet/fleet-model.ts";
+import { exemptionText } from "../explain/reasons.ts";
+import { type FleetModel, RULES_ONLY } from "../fleet/fleet-model.ts";
 import { unpublishedText } from "../fleet/published-ports.ts";
 import { cutOffText } from "../fleet/quarantine-effects.ts";
 import { askRules } from "../fleet/question.ts";
@@ -82,8 +82,8 @@ function toFindings(
       enforcementReason(failed) ??
       unpublishedReason(model, failed) ??
       guestReason(configuration, model, failed) ??
-      exemptionReason(model, failed) ??
-      (at < MAX_EXPLAINED ? reasonOf(configuration, enforced, failed, model.alwaysSend) : "");
+      ownHostReason(model, failed) ??
+      (at < MAX_EXPLAINED ? reasonOf(configuration, enforced, failed, model) : "");
     const message = `${describeFailure(configuration, workloads, failed)}${why}`;
     return { path, rule: "test-failed", message, ...(failed.isNew ? {} : { warning: true }) };
   });
@@ -186,13 +186,11 @@ function guestReason(
   return rule === undefined ? why : `${why}, which ${ruleLabel(rule)} lets in`;
 }
 
-/** Names the cause if the first destination accepts the connection whatever its rules say. */
-function exemptionReason(model: FleetModel, { connection, part }: FailedTest): string | undefined {
+/** Names the cause if the first caller is the host of the first destination. */
+function ownHostReason(model: FleetModel, { connection, part }: FailedTest): string | undefined {
   if (connection === undefined || part.kind === "allowed") return undefined;
-  const { callers, called, protocol, port } = connection;
+  const { callers, called } = connection;
   const [to = ""] = called;
-  if (containsTraffic(model.alwaysAccept.get(to) ?? [], protocol, port))
-    return `: it is an always-accept port of ${to}`;
   const isOwn = model.find(callers.addresses[0] ?? "").some(({ id }) => id === model.hosts.get(to));
   return isOwn ? ": a guest's own host always reaches it" : undefined;
 }
@@ -202,7 +200,7 @@ function reasonOf(
   configuration: Configuration,
   workloads: readonly WorkloadSpec[],
   { part, connection }: FailedTest,
-  alwaysSend: ExemptPorts,
+  { exemptions }: FleetModel,
 ): string {
   if (connection === undefined) return "";
   const { callers, called, destinations = [], name, port, protocol } = connection;
@@ -213,6 +211,7 @@ function reasonOf(
   const icmpTypes = icmpTypesOfPorts([{ start: port, end: port }]);
   // Type 0 of IPv4 is the first port of a range, which may have been meant for an IPv6 source.
   const options = {
+    exemptions,
     ...(port === 0 && from.includes(":") ? {} : { icmpTypes }),
     ...(name !== undefined && { names: [name] }),
     ...(isName && { destination: { addresses: destinations.map(({ prefix }) => prefix) } }),
@@ -227,12 +226,11 @@ function reasonOf(
       protocol,
       options,
     );
-    const mustPass = part.kind === "allowed";
-    if (explained.allowed !== mustPass)
-      return `: ${explained.allowed ? explained.reason : explained.cause}`;
-    const sender = explained.outbound?.allowed === false ? explained.outbound.workload : "";
-    const isExempt = !mustPass && containsTraffic(alwaysSend.get(sender) ?? [], protocol, port);
-    return isExempt ? `: it is an always-send port of ${sender}` : "";
+    if (explained.allowed === (part.kind === "allowed")) return "";
+    if (!explained.allowed) return `: ${explained.cause}`;
+    // A rule that allows the connection too is the lesser cause, as removing it would not help.
+    const exempted = explained.exempted?.at(-1);
+    return `: ${exempted === undefined ? explained.reason : exemptionText(exempted)}`;
   } catch (error) {
     // The samples may not form a connection, such as two addresses outside the fleet.
     if (error instanceof ExplainError) return "";

@@ -23,7 +23,7 @@ export interface Destination {
   readonly workloads: readonly WorkloadSpec[];
   /** The addresses that are tested. Undefined if the address makes no difference. */
   readonly endpoint: Endpoint | undefined;
-  /** The always-accept ports. */
+  /** What passes whatever the rules say, because they may not be in force. */
   readonly open: readonly Grant[];
   /** For guests, all traffic from their host. The rules of neither end apply to it. */
   readonly fromHost: readonly Grant[];
@@ -166,18 +166,6 @@ export class TestParties {
     return [...destinations, ...reachable.map((each) => ({ ...each, name: ANY_PATTERN }))];
   }
 
-  /** Converts always-send ports to grants whose peers are the senders. */
-  sendGrants(): Grant[] {
-    const { alwaysSend } = this.#model;
-    const { classes } = this.#fleet;
-    const senders = this.#workloads.filter(({ id }) => alwaysSend.has(id));
-    const groups = Map.groupBy(senders, ({ id }) => JSON.stringify(alwaysSend.get(id)));
-    return [...groups.values()].flatMap((group) => {
-      const members = group.flatMap(routesOf).flatMap((route) => classes.ofAddress(route));
-      return this.#grants(alwaysSend.get(group[0]?.id ?? "") ?? [], bitSet(members, classes.size));
-    });
-  }
-
   /** Replaces `any` by one range for each protocol. */
   expand(ranges: readonly PortRange[]): readonly PortRange[] {
     const isAny = ranges.some(({ protocol }) => protocol === Protocol.ANY);
@@ -222,31 +210,25 @@ export class TestParties {
     return workload !== undefined && routesOf(workload).length > 0;
   }
 
-  /** Splits workloads into destinations with equal always-accept ports and the same host. */
+  /** Splits workloads into destinations with the same host. */
   #split(profile: number, positions: readonly number[], endpoint?: Endpoint): Destination[] {
     const all = positions.flatMap((at) => this.#workloads[at] ?? []);
-    const { alwaysAccept, hosts } = this.#model;
-    if (alwaysAccept.size === 0 && hosts.size === 0) {
+    const { hosts } = this.#model;
+    if (hosts.size === 0) {
       return [{ profile, workloads: all, endpoint, open: [], fromHost: [] }];
     }
-    const portsOf = (workload?: WorkloadSpec) => alwaysAccept.get(workload?.id ?? "") ?? [];
     const hostOf = (workload?: WorkloadSpec) => hosts.get(workload?.id ?? "") ?? "";
     // Who reaches these depends on their own local addresses and published ports.
     const isApart = ({ id, local }: WorkloadSpec) => local !== undefined || this.#sites.has(id);
     const groups = Map.groupBy(all, (workload) =>
-      JSON.stringify([portsOf(workload), hostOf(workload), isApart(workload) && workload.id]),
+      JSON.stringify([hostOf(workload), isApart(workload) && workload.id]),
     );
     return Array.from(groups.values(), (workloads) => {
-      const open = this.#grants(portsOf(workloads[0]), this.#fleet.classes.all);
       const peers = this.addresses(this.#fleet.after, { workload: hostOf(workloads[0]) });
       const fromHost =
         peers === EMPTY ? [] : this.#fleet.everything.map((all) => ({ ...all, peers }));
-      return { profile, workloads, endpoint, open, fromHost };
+      return { profile, workloads, endpoint, open: [], fromHost };
     });
-  }
-
-  #grants(ranges: readonly PortRange[], peers: BitSet): Grant[] {
-    return this.expand(ranges).map((range) => ({ ...range, peers }));
   }
 }
 

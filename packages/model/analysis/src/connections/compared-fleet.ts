@@ -11,10 +11,11 @@ import type {
 } from "@ringwall/policy";
 import { LIMITS, modeChange, siteOf, withPeerAddresses, workloadRoles } from "@ringwall/policy";
 import { distinctProtocols } from "@ringwall/rendered/decide";
-import { Protocol, parseProtocol, type RuleDirection } from "@ringwall/wire";
+import { memoize, Protocol, parseProtocol, type RuleDirection } from "@ringwall/wire";
 import { AddressClasses, isLocalRoute, lastRoutesOf, routesOf } from "./address-classes.ts";
 import type { BitSet } from "./bit-set.ts";
 import { hasInterfaceRules } from "./conditions.ts";
+import { type FleetExemptions, type HostExemptions, NO_EXEMPTIONS } from "./exemption-rules.ts";
 import { type Grant, wholeProtocols } from "./grants.ts";
 import { isPublic, typicalParts } from "./name-addresses.ts";
 import { PeerSets } from "./peer-sets.ts";
@@ -39,6 +40,8 @@ interface AnalysisOptions {
   readonly weakened?: readonly string[];
   /** Treats the workloads that neither side enforces as enforced on both. */
   readonly assumeEnforced?: boolean;
+  /** What hosts pass without a rule. Without it, only the rules count. */
+  readonly exemptions?: FleetExemptions | undefined;
   readonly selectors?: readonly SelectorSpec[];
   readonly prefixes?: readonly string[];
   readonly protocols?: readonly Protocol[];
@@ -123,7 +126,18 @@ export class ComparedFleet {
     const allSelectors = [...scopes, ...selectorsOf(rules), ...selectors];
     const hasInterfaces = sides.some(hasInterfaceRules);
     const isGuest = (at: number) => hasInterfaces && workloads[at]?.host !== undefined;
-    const profiles = profilesOf(allSelectors, older, newer, this.hasOutbound, isGuest);
+    // Without outbound rules, different resolvers must not split the profiles.
+    const relevant = memoize((all: HostExemptions) =>
+      this.hasOutbound ? all : { ...all, outbound: NO_EXEMPTIONS },
+    );
+    const profiles = profilesOf(allSelectors, older, newer, this.hasOutbound, isGuest, (at) => {
+      const all = options.exemptions?.get(workloads[at]?.id ?? "");
+      return all && relevant(all);
+    });
+    const exempt = [
+      ...new Set(profiles.list.flatMap(({ exemptions }) => exemptions ?? [])),
+    ].flatMap(({ inbound, outbound }) => [inbound, outbound]);
+    const absolute = exempt.flatMap((each) => each.absolute);
     this.profiles = profiles.list;
     this.profileOf = profiles.of;
     const assigned = (route: string, holder: number) => ({
@@ -132,7 +146,12 @@ export class ComparedFleet {
     });
     const expired = this.#expiredRoutes(rules);
     this.classes = new AddressClasses(
-      [...sides.flatMap(prefixesOf), ...prefixes, ...[...expired.values()].flat()],
+      [
+        ...sides.flatMap(prefixesOf),
+        ...prefixes,
+        ...absolute.flatMap(({ peer }) => peer ?? []),
+        ...[...expired.values()].flat(),
+      ],
       this.#workloads.flatMap((each, at) =>
         routesOf(each).map((route) =>
           isLocalRoute(each, route)
@@ -153,7 +172,12 @@ export class ComparedFleet {
       );
     const peers = peersOf("after");
     const isChanged = profiles.list.some((profile) => profile.isChanged);
-    const used = [...protocolsOf(sides, rules), ...protocols];
+    const ofHosts = [...absolute, ...exempt.flatMap(({ fallback }) => fallback)];
+    const used = [
+      ...protocolsOf(sides, rules),
+      ...protocols,
+      ...ofHosts.map((each) => each.protocol),
+    ];
     const traffic = wholeProtocols(
       distinctProtocols(used.map((protocol) => ({ protocol, ports: [] }))),
     );

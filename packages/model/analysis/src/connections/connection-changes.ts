@@ -4,6 +4,7 @@ import type { Callers } from "./address-classes.ts";
 import { type BitSet, EMPTY, memberTest } from "./bit-set.ts";
 import { ComparedFleet, type Endpoint, type RuleGroup } from "./compared-fleet.ts";
 import { type ConditionalPart, partKey, splitByCondition } from "./conditions.ts";
+import type { FleetExemptions } from "./exemption-rules.ts";
 import type { Grant } from "./grants.ts";
 import { narrowChange } from "./narrow-change.ts";
 import { type OutboundChanges, outboundChanges } from "./outbound-changes.ts";
@@ -64,16 +65,17 @@ type Side = "older" | "newer";
  * Computes exactly which new connections a configuration change allows or denies, over the whole
  * address space. A connection is allowed if both its ends allow it. Workloads that the change takes
  * out of enforced mode filter nothing afterwards, nor do those in `weakened`, which the author takes
- * out explicitly. Only rules and modes are considered: an agent's always-accept and always-send
- * ports are unknown here, and stay open on both sides.
+ * out explicitly. Without `exemptions`, only rules and modes are considered.
  */
 export function connectionChanges(
   before: Configuration,
   after: Configuration,
   workloads: readonly WorkloadSpec[],
   weakened: readonly string[] = [],
+  exemptions?: FleetExemptions,
 ): ConnectionChanges {
-  return compareConnections(new ComparedFleet(before, after, workloads, { weakened }), workloads);
+  const fleet = new ComparedFleet(before, after, workloads, { weakened, exemptions });
+  return compareConnections(fleet, workloads);
 }
 
 /** Like `connectionChanges`, for a fleet that was built from `workloads`. */
@@ -115,9 +117,13 @@ export function closingWorkloads(
   after: Configuration,
   workloads: readonly WorkloadSpec[],
   weakened: readonly string[] = [],
+  exemptions?: FleetExemptions,
 ): { readonly inbound: string[]; readonly outbound: string[] } {
   // Weakening closes nothing, so it does not matter if a weakened workload is left out.
-  const fleet = new ComparedFleet(...narrowChange(before, after, workloads), { weakened });
+  const fleet = new ComparedFleet(...narrowChange(before, after, workloads), {
+    weakened,
+    exemptions,
+  });
   const groups = fleet.ruleGroups();
   // Groups with the same rules share their grants.
   const known = memoize((_newer: readonly Grant[]) => new Map<readonly Grant[], boolean>());

@@ -5,6 +5,7 @@ import {
   type ConnectionChanges,
   compareConnections,
 } from "./connection-changes.ts";
+import type { FleetExemptions } from "./exemption-rules.ts";
 import type { OutboundChange } from "./outbound-changes.ts";
 
 /**
@@ -18,9 +19,14 @@ export function changesOnceEnforced(
   after: Configuration,
   workloads: readonly WorkloadSpec[],
   weakened: readonly string[] = [],
+  exemptions?: FleetExemptions,
 ): ConnectionChanges | undefined {
   if (workloadRoles(before, workloads).every(({ mode }) => mode === "enforced")) return undefined;
-  const fleet = new ComparedFleet(before, after, workloads, { weakened, assumeEnforced: true });
+  const fleet = new ComparedFleet(before, after, workloads, {
+    weakened,
+    exemptions,
+    assumeEnforced: true,
+  });
   const all = compareConnections(fleet, workloads);
   const opens = subtractInbound(all.opens, current.opens);
   const closes = subtractInbound(all.closes, current.closes);

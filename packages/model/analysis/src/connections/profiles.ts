@@ -1,5 +1,6 @@
 import { selectorTerms } from "@ringwall/labels";
 import type { SelectorSpec, WorkloadRole } from "@ringwall/policy";
+import { exemptionsKey, type HostExemptions } from "./exemption-rules.ts";
 
 type Labels = Readonly<Record<string, string>>;
 
@@ -12,6 +13,8 @@ export interface Profile {
   readonly isChanged: boolean;
   /** True for guests, if the rules tell them from hosts. */
   readonly isGuest: boolean;
+  /** What their hosts pass without a rule, if the analysis considers that. */
+  readonly exemptions: HostExemptions | undefined;
 }
 
 /** A fleet's profiles (`list`) and the profile index of each workload (`of`). */
@@ -30,6 +33,7 @@ export function profilesOf(
   after: readonly WorkloadRole[],
   byEnforcement: boolean,
   isGuest: (at: number) => boolean,
+  exemptionsOf: (at: number) => HostExemptions | undefined,
 ): Profiles {
   const keys = [...new Set(selectors.flatMap(selectorTerms).map(({ key }) => key))].sort();
   const positions = new Map<string, number>();
@@ -43,7 +47,11 @@ export function profilesOf(
     const olderText = `${JSON.stringify(older)}${isWithdrawn.before}`;
     const newerText = `${JSON.stringify(newer)}${isWithdrawn.after}`;
     const modes = byEnforcement ? `${before[at]?.mode === "enforced"}${mode === "enforced"}` : "";
-    const key = `${olderText}${newerText}${modes}${isGuest(at)}`;
+    const exemptions = exemptionsOf(at);
+    const exempt = exemptions
+      ? `${exemptionsKey(exemptions.inbound)}|${exemptionsKey(exemptions.outbound)}`
+      : "|";
+    const key = `${olderText}${newerText}${modes}${isGuest(at)}${exempt}`;
     const known = positions.get(key);
     if (known !== undefined) return known;
     positions.set(key, list.length);
@@ -53,6 +61,7 @@ export function profilesOf(
       isWithdrawn,
       isChanged: olderText !== newerText,
       isGuest: isGuest(at),
+      exemptions,
     });
     return list.length - 1;
   });

@@ -2,6 +2,7 @@
 import type { Configuration, WorkloadSpec } from "@ringwall/policy";
 import { hostRoute, routesOf } from "./address-classes.ts";
 import { ComparedFleet } from "./compared-fleet.ts";
+import type { FleetExemptions } from "./exemption-rules.ts";
 
 /** The remote end of a recorded flow: its source, or its destination if the flow is outbound. */
 export interface RecordedCaller {
@@ -37,6 +38,7 @@ export function placeCallers(
   workloads: readonly RecordingWorkload[],
   callers: readonly RecordedCaller[],
   weakened: readonly string[],
+  exemptions?: FleetExemptions,
 ): PlacedCallers {
   const present = new Map<string, number>();
   for (const [at, { id, isDeleted }] of workloads.entries()) if (!isDeleted) present.set(id, at);
@@ -51,7 +53,11 @@ export function placeCallers(
       .map((holder) => ({ route: source, holder })),
   );
   const withPlaceholders = [...workloads, ...removed.list];
-  const fleet = new ComparedFleet(before, after, withPlaceholders, { weakened, former });
+  const fleet = new ComparedFleet(before, after, withPlaceholders, {
+    weakened,
+    former,
+    exemptions,
+  });
   const members = callers.map((caller, at) =>
     membersOf(fleet, caller, holderIndexes[at] ?? [], workloads, routes),
   );

@@ -4,6 +4,7 @@ import { type Decision, decide, distinctPortRanges, hasDomain } from "@ringwall/
 import { icmpPort, Protocol, RuleAction, RuleDirection } from "@ringwall/wire";
 import { type BitSet, bitSet, EMPTY, type MemberTest, memberTest } from "./bit-set.ts";
 import type { ComparedFleet, RuleGroup } from "./compared-fleet.ts";
+import type { FleetExemptions } from "./exemption-rules.ts";
 import { allowedPeers } from "./grants.ts";
 import {
   type PlacedCallers,
@@ -71,8 +72,9 @@ export class RecordedConnections {
     workloads: readonly RecordingWorkload[],
     callers: readonly RecordedCaller[],
     weakened: readonly string[] = [],
+    exemptions?: FleetExemptions,
   ) {
-    const placed = placeCallers(before, after, workloads, callers, weakened);
+    const placed = placeCallers(before, after, workloads, callers, weakened, exemptions);
     this.labelsOf = placed.labelsOf;
     this.#fleet = placed.fleet;
     this.#members = placed.members;

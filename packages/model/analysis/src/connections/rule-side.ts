@@ -10,6 +10,13 @@ import {
   onInterface,
   patternsOf,
 } from "./conditions.ts";
+import {
+  type DirectedExemptions,
+  directed,
+  exemptionListOf,
+  exemptionRules,
+  exemptionsKey,
+} from "./exemption-rules.ts";
 import { decideGrants, type Grant, rangesOf } from "./grants.ts";
 import type { PeerSets } from "./peer-sets.ts";
 import type { Profile } from "./profiles.ts";
@@ -32,6 +39,8 @@ export class RuleSide {
   readonly #hasConditions: boolean;
   /** Cache of `#conditionalRules`, keyed like `#grants`. */
   readonly #conditional = new Map<string, readonly PolicyRule[]>();
+  /** Cache of `exemptionRules`, keyed like `#grants`. */
+  readonly #exempt = new Map<string, readonly PolicyRule[]>();
 
   constructor(
     configuration: Configuration,
@@ -78,12 +87,28 @@ export class RuleSide {
     return patternsOf(this.#conditionalRules(profile, direction));
   }
 
-  /** Returns the rules that apply to a profile in one direction, in document order. */
+  /** Returns the rules that apply to a profile in one direction, in document order, and then its `exemptionRules`. */
   rulesOf(profile: number, direction: RuleDirection): PolicyRule[] {
-    return this.#positionsOf(profile).flatMap((at) => {
+    const rules = this.#positionsOf(profile).flatMap((at) => {
       const ruleset = this.rulesets[at];
       return ruleset === undefined ? [] : this.#rulesIn(ruleset, direction);
     });
+    const exemptions = this.#exemptionsOf(profile, direction);
+    if (exemptionsKey(exemptions) === "") return rules;
+    const key = this.#keyOf(profile, direction);
+    const exempt = this.#exempt.get(key) ?? exemptionRules(rules, direction, exemptions);
+    this.#exempt.set(key, exempt);
+    return [...rules, ...exempt];
+  }
+
+  /** Groups the profiles by what their hosts pass without a rule. Those without exemptions are left out. */
+  exemptProfiles(direction: RuleDirection): Map<DirectedExemptions, number[]> {
+    const groups = new Map<DirectedExemptions, number[]>();
+    for (const profile of this.#profiles.keys()) {
+      const exemptions = this.#exemptionsOf(profile, direction);
+      if (exemptionsKey(exemptions) !== "") append(groups, exemptions, profile);
+    }
+    return groups;
   }
 
   /** Returns the connections that a rule matches, whether or not an earlier rule decides them. */
@@ -132,14 +157,19 @@ export class RuleSide {
   }
 
   #keyOf(profile: number, direction: RuleDirection): string {
-    return `${direction}|${this.#positionsOf(profile).join()}`;
+    const exempt = exemptionsKey(this.#exemptionsOf(profile, direction));
+    return `${direction}|${this.#positionsOf(profile).join()}|${exempt}`;
+  }
+
+  #exemptionsOf(profile: number, direction: RuleDirection): DirectedExemptions {
+    return directed(this.#profiles[profile]?.exemptions, direction);
   }
 
   #evaluate(profile: number, direction: RuleDirection, condition?: string): readonly Grant[] {
     const rules = onInterface(this.rulesOf(profile, direction), condition);
     if (
       direction === RuleDirection.INBOUND &&
-      rules.every(({ tier }) => tier === RuleTier.ORDINARY)
+      rules.every((rule) => rule.tier === RuleTier.ORDINARY || exemptionListOf(rule))
     ) {
       // Order cannot matter here: the allow rules add up, and everything else is denied.
       return rules.flatMap((rule) =>

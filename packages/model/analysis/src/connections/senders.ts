@@ -3,6 +3,7 @@ import { compareRules, type DecisionRule } from "@ringwall/rendered/decide";
 import { RuleAction, RuleDirection } from "@ringwall/wire";
 import { type BitSet, bitSet, EMPTY, membersOf } from "./bit-set.ts";
 import { matchesCondition } from "./conditions.ts";
+import { exemptionRules } from "./exemption-rules.ts";
 import { decideGrants, type Grant, intersectGrants } from "./grants.ts";
 import { authoredPeers } from "./resolved-rules.ts";
 import { effectKey, type RuleSide } from "./rule-side.ts";
@@ -66,6 +67,12 @@ export class Senders {
       for (const rule of side.rules.of(ruleset)) {
         if (rule.direction === RuleDirection.OUTBOUND) this.#add(rule, profiles, name);
       }
+    }
+    for (const [exemptions, all] of side.exemptProfiles(RuleDirection.OUTBOUND)) {
+      const profiles = all.filter(isEnforced);
+      if (profiles.length === 0) continue;
+      for (const rule of exemptionRules([], RuleDirection.OUTBOUND, exemptions))
+        this.#add(rule, profiles, name);
     }
   }
 

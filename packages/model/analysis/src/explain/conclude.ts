@@ -41,7 +41,9 @@ export function conclude(evaluation: Evaluation): Conclusion {
     inbound &&
     reportOf(inbound, isAllowed || arriving.length === 0 ? relevant : arriving, "sources");
   const out = outbound && reportOf(outbound, relevant, "destinations");
+  const exempted = [out, into].flatMap((each) => each?.report.exempted ?? []);
   const common = {
+    ...(exempted.length > 0 && { exempted }),
     uncovered: [],
     rules: into?.report.rules ?? [],
     ...(into?.report.nearest && { nearest: into.report.nearest }),

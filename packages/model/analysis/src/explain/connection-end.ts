@@ -6,9 +6,10 @@ import { appliesTo, compareRules, type Decision, decide } from "@ringwall/render
 import { memoize, RuleAction, RuleDirection, RuleTier } from "@ringwall/wire";
 import { type BitSet, EMPTY } from "../connections/bit-set.ts";
 import { onInterface, patternsOf } from "../connections/conditions.ts";
+import { directed, exemptionListOf, exemptionRules } from "../connections/exemption-rules.ts";
 import { authoredPeers } from "../connections/resolved-rules.ts";
 import { policyTitle } from "../network-policies/ruleset-policy.ts";
-import type { Denial, RuleVerdict } from "./explanation.ts";
+import type { Denial, RuleVerdict, UsedExemption } from "./explanation.ts";
 import { distance, type EndQuery, ruleVerdict } from "./rule-verdict.ts";
 
 /** A question about a service asks about each endpoint, and most of them have the same rulesets. */
@@ -29,6 +30,7 @@ export interface EndReport {
   /** Undefined if nothing is denied, or only by the inbound default. */
   readonly deniedBy: Denial | undefined;
   readonly nearest: RuleVerdict | undefined;
+  readonly exempted: readonly UsedExemption[];
 }
 
 /** One workload's rules in one direction, evaluated for the addresses at the other end. */
@@ -58,7 +60,12 @@ export class ConnectionEnd {
     const rules = joinPolicyRules(inScope.map(compilerOf(configuration).compile)).filter(
       ({ direction }) => direction === this.#direction,
     );
-    this.rules = onInterface(rules, query.interface);
+    const exempt = exemptionRules(
+      rules,
+      this.#direction,
+      directed(query.exemptions, this.#direction),
+    );
+    this.rules = onInterface([...rules, ...exempt], query.interface);
     this.patterns = patternsOf(rules);
   }
 
@@ -104,6 +111,7 @@ export class ConnectionEnd {
       deniedBy:
         denies.length === 0 ? undefined : { ...denial, ...(rule ? { rule } : closedByOf(closing)) },
       nearest: allowed === EMPTY && rule === undefined ? this.#nearest() : undefined,
+      exempted: withAction(RuleAction.ALLOW).flatMap(([each]) => usedExemption(each, denial) ?? []),
     };
   }
 
@@ -148,8 +156,22 @@ export class ConnectionEnd {
   }
 }
 
-function isOrdinaryAllow({ tier, action }: PolicyRule): boolean {
-  return tier === RuleTier.ORDINARY && action === RuleAction.ALLOW;
+function usedExemption(
+  rule: PolicyRule,
+  at: Pick<Denial, "end" | "workload">,
+): UsedExemption | undefined {
+  const list = exemptionListOf(rule);
+  if (list !== "absolute") return list && { ...at, by: list };
+  const peer = rule.peers.length === 1 ? rule.peers[0]?.cidr : undefined;
+  return {
+    ...at,
+    by: at.end === "source" ? "always-send" : "always-accept",
+    ...(peer && { peer }),
+  };
+}
+
+function isOrdinaryAllow({ tier, action, origin }: PolicyRule): boolean {
+  return tier === RuleTier.ORDINARY && action === RuleAction.ALLOW && origin !== undefined;
 }
 
 function closedByOf(

@@ -10,6 +10,7 @@ import {
 } from "@ringwall/wire";
 import { hasOutboundRules, UNKNOWN_ADDRESS } from "../connections/compared-fleet.ts";
 import { ANY_PATTERN } from "../connections/conditions.ts";
+import { exemptionListOf, type FleetExemptions } from "../connections/exemption-rules.ts";
 import { typicalParts } from "../connections/name-addresses.ts";
 import { conclude } from "./conclude.ts";
 import { ConnectionEnd } from "./connection-end.ts";
@@ -24,6 +25,7 @@ import type { ConnectionExplanation } from "./explanation.ts";
 import { RemoteAddresses } from "./remote-addresses.ts";
 import {
   ExplainError,
+  PARTS_MAX,
   type ResolvedEnd,
   resolveDestination,
   resolveSource,
@@ -39,12 +41,14 @@ export interface ExplainOptions extends KnownConditions {
   readonly icmpTypes?: IcmpTypes | undefined;
   /** Ends that let this traffic through whatever their rules say, as if they were not enforced. */
   readonly unfiltered?: readonly ("source" | "destination")[];
+  /** What the hosts pass without a rule. It then counts as allowed. */
+  readonly exemptions?: FleetExemptions | undefined;
   /** Replace the addresses by which the other end sees a workload. Its own rules stay. */
   readonly source?: Partial<Omit<ResolvedEnd, "holders">> | undefined;
   readonly destination?: Partial<Omit<ResolvedEnd, "holders">> | undefined;
 }
 
-interface Question extends KnownConditions {
+interface Question extends KnownConditions, Pick<ExplainOptions, "exemptions"> {
   readonly configuration: Configuration;
   readonly everyone: readonly EffectiveWorkload[];
   readonly source: ResolvedEnd;
@@ -124,9 +128,12 @@ function explainPair(
   const names = question.names ?? (domain === undefined ? [] : [domain]);
   const known =
     destination.addresses.length > 0 ? destination.addresses : assumedAddresses(question, sender);
+  const exemptionsOf = ({ workload }: EffectiveWorkload) => question.exemptions?.get(workload.id);
+  const exempt =
+    sender && exemptionsOf(sender)?.outbound.absolute.flatMap(({ peer }) => peer ?? []);
   const destinations =
     destination.kind === "prefix" && sender !== undefined
-      ? splitPrefix(configuration, everyone, sender, destination.name)
+      ? splitPrefix(configuration, everyone, sender, destination.name, PARTS_MAX, exempt)
       : known;
   const sources = source.addresses;
   const versions = [
@@ -141,6 +148,7 @@ function explainPair(
   ) =>
     new ConnectionEnd(configuration, list, {
       local,
+      exemptions: exemptionsOf(local),
       remote: new RemoteAddresses(addresses, everyone, groups, names, {
         site: siteOf(local.workload),
         isInbound: list === "rules",
@@ -160,7 +168,7 @@ function explainPair(
   const inbound = inboundOn(question.interface ?? ANY_PATTERN);
   const sending =
     sender && hasOutboundRules(configuration) ? endOf("outbound", sender, destinations) : undefined;
-  const outbound = sending?.rules.length === 0 ? undefined : sending;
+  const outbound = sending?.rules.every(exemptionListOf) ? undefined : sending;
   const pathsInto = (end: ConnectionEnd | undefined) =>
     pathsOf(traffic, versions, { sources, destinations, inbound: end, outbound });
   const paths = pathsInto(inbound);

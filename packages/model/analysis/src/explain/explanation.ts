@@ -1,5 +1,5 @@
 /** The result types of `explainConnection`. */
-import type { ActionName, ModeName, TierName } from "@ringwall/policy";
+import type { ActionName, ModeName, PolicyRule, TierName } from "@ringwall/policy";
 
 /** The part of a rule that failed to match a connection. */
 export type MissedCheck =
@@ -81,6 +81,13 @@ export interface OutboundExplanation {
   readonly reason: string;
 }
 
+/** An entry of a host's lists that lets a connection through one of its ends. */
+export interface UsedExemption extends Pick<Denial, "end" | "workload"> {
+  readonly by: "always-accept" | "always-send" | "fallback";
+  /** The prefix of the other end, if the entry has one. */
+  readonly peer?: string;
+}
+
 /** Explains why a connection is allowed or denied. Rules are inbound, except in `outbound`. */
 export interface ConnectionExplanation {
   /** True if each end allows the connection or is in a mode that denies nothing. */
@@ -112,6 +119,8 @@ export interface ConnectionExplanation {
   readonly deniedBy?: Denial;
   /** The destination's own denial, even if `deniedBy` names the source. */
   readonly inboundDeniedBy?: Denial;
+  /** Only if the question includes the hosts' exemptions: those that decide, the source's first. */
+  readonly exempted?: readonly UsedExemption[];
   /** Present if the source is a workload with outbound rules. */
   readonly outbound?: OutboundExplanation;
   /** For ICMP without a type: `only ICMP type echo-request` or `except …`, if the type matters. */
@@ -124,7 +133,26 @@ export interface ConnectionExplanation {
 
 /** Names a rule as `ruleset/name`, `ruleset/rules[0]` or `ruleset/outbound[0]`. */
 export function ruleLabel({ ruleset, name, list, position }: RuleVerdict): string {
-  return `${ruleset}/${name ?? `${list ?? "rules"}[${position}]`}`;
+  return labelOf(ruleset, name, list ?? "rules", position);
+}
+
+/** Like `ruleLabel`, for the place where a compiled rule was written. */
+export function originLabel({
+  ruleset,
+  rule,
+  list,
+  position,
+}: NonNullable<PolicyRule["origin"]>): string {
+  return labelOf(ruleset, rule.name, list, position);
+}
+
+function labelOf(
+  ruleset: string,
+  name: string | undefined,
+  list: string,
+  position: number,
+): string {
+  return `${ruleset}/${name ?? `${list}[${position}]`}`;
 }
 
 /** Like `ruleLabel`, but names the rule of a cluster's policy as its author knows it. */

@@ -55,7 +55,10 @@ export function outsideParts(
       ...Object.keys(fleet.selectorlessServices),
     ].flatMap((address) => hostRoute(address) ?? []),
   );
-  const named = [prefix, ...prefixesOf(configuration), ...NEVER_LEARNED].map(packetCidr);
+  const exempt = [...new Set(fleet.exemptions.values())]
+    .flatMap(({ inbound, outbound }) => [...inbound.absolute, ...outbound.absolute])
+    .flatMap(({ peer }) => peer ?? []);
+  const named = [prefix, ...prefixesOf(configuration), ...exempt, ...NEVER_LEARNED].map(packetCidr);
   const inside = [...new Set([...named, ...taken])].filter((each) => containsCidr(prefix, each));
   const bits = parseIpNumber(bareAddress(prefix))?.bits ?? 0;
   return nest(inside).flatMap((block) => {

@@ -1,7 +1,7 @@
 /** The sentences of an explanation. */
 import { abbreviateList } from "@ringwall/basics";
 import type { EndReport } from "./connection-end.ts";
-import type { ConnectionExplanation, Denial, RuleVerdict } from "./explanation.ts";
+import type { ConnectionExplanation, Denial, RuleVerdict, UsedExemption } from "./explanation.ts";
 import { throughText } from "./phrases.ts";
 
 /** Returns the `reason` and `cause` of a connection that the rules do not allow. */
@@ -32,6 +32,12 @@ export function denyReason({ deniedBy, passedBy, nearest }: EndReport): string {
   if (nearest === undefined) return why;
   const misses = nearest.misses.map(({ reason }) => reason).join("; ");
   return `${why}; nearest is ${describeRule(nearest)}: ${misses}`;
+}
+
+/** Names the list that lets a connection through: `it is a fallback port of db-1`. */
+export function exemptionText({ by, end, workload }: UsedExemption): string {
+  const fallback = end === "source" ? "an outbound fallback" : "a fallback";
+  return `it is ${by === "fallback" ? fallback : `an ${by}`} port of ${workload}`;
 }
 
 /** Explains that a deny or pass rule matches an address through expired workloads. */

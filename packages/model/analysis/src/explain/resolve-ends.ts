@@ -84,7 +84,8 @@ function addressEnd(everyone: readonly EffectiveWorkload[], route: string): Reso
 
 /**
  * Splits a destination prefix into the parts that a sender's outbound rules can tell apart. Each
- * part is a prefix without the other parts inside it. Throws ExplainError if there are too many.
+ * part is a prefix without the other parts inside it. `exempt` has the prefixes of the sender's
+ * always-send list. Throws ExplainError if there are too many.
  */
 export function splitPrefix(
   { rulesets, addressGroups }: Configuration,
@@ -92,6 +93,7 @@ export function splitPrefix(
   sender: EffectiveWorkload,
   prefix: string,
   limit: number = PARTS_MAX,
+  exempt: readonly string[] = [],
 ): string[] {
   const groups = new Map(addressGroups.map(({ name, cidrs }) => [name, cidrs]));
   const peers = rulesets
@@ -104,7 +106,7 @@ export function splitPrefix(
   const selected = everyone
     .filter(({ labels }) => peers.some(({ workloads }) => matches(workloads, labels)))
     .flatMap(({ workload }) => lastRoutesOf(workload));
-  const inside = [...named, ...selected].filter((cidr) => containsCidr(prefix, cidr));
+  const inside = [...named, ...selected, ...exempt].filter((cidr) => containsCidr(prefix, cidr));
   const parts = [...new Set([prefix, ...inside.map(packetCidr)])];
   if (parts.length > limit) {
     const message = `rules divide ${prefix} into ${parts.length} address ranges, but the limit is ${limit}; use a longer prefix`;

@@ -22,6 +22,7 @@ import {
 } from "@ringwall/wire";
 import { EMPTY } from "../connections/bit-set.ts";
 import { matchesCondition } from "../connections/conditions.ts";
+import type { HostExemptions } from "../connections/exemption-rules.ts";
 import { podsText, policyRuleName, policyTitle } from "../network-policies/ruleset-policy.ts";
 import type { Miss, MissedCheck, RuleVerdict } from "./explanation.ts";
 import { throughText } from "./phrases.ts";
@@ -40,6 +41,8 @@ export interface EndQuery {
   readonly protocol: Protocol;
   /** The port, or the ICMP types as ports. An entry matches if it covers any of them. */
   readonly spans: readonly PortSpan[];
+  /** What the host passes without a rule, if that counts. */
+  readonly exemptions?: HostExemptions | undefined;
   /** Set if this end sees another port than the connection's. */
   readonly dialledPort?: number;
 }

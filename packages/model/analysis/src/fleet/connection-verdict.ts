@@ -6,6 +6,7 @@ import { withClusterSources } from "./cluster-sources.ts";
 import { verdictOfEnds } from "./end-verdict.ts";
 import type { FleetModel } from "./fleet-model.ts";
 import { withNameGaps } from "./name-gaps.ts";
+import { withOtherFirewalls } from "./other-firewalls.ts";
 import { withPublishedPorts } from "./published-ports.ts";
 import { withQuarantines } from "./quarantine-effects.ts";
 import { type Decide, type Question, resolveQuestion } from "./question.ts";
@@ -25,6 +26,7 @@ const STAGES: readonly ((question: Question, next: Decide) => ConnectionVerdict)
   withUnknownAddresses,
   withClusterSources,
   withSourceNat,
+  withOtherFirewalls,
 ];
 
 /** Explains a connection. One to a service passes if it does to every endpoint. Throws ExplainError. */

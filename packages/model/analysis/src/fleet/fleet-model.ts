@@ -6,8 +6,9 @@ import {
   type WorkloadSpec,
   workloadSpec,
 } from "@ringwall/policy";
+import { type ExemptTraffic, parseExemptTraffic } from "@ringwall/rendered/decide";
 import {
-  parseProtocolPorts,
+  type HostFacts,
   readHostFacts,
   type WorkloadRecord,
   type WorkloadStatus,
@@ -18,12 +19,22 @@ import {
   isLocalRoute,
   lastRoutesOf,
 } from "../connections/address-classes.ts";
+import type { HostExemptions } from "../connections/exemption-rules.ts";
 import { sharedNodeOf } from "./enforcement.ts";
 import { type GuestReport, guestReport } from "./guest-report.ts";
 import { type PublishedSocket, publishedSockets } from "./published-sockets.ts";
 
+/** Ports that an agent exempts from its rules. With `peer`, only for that prefix at the other end. */
+export interface ExemptRange extends PortRange, Pick<ExemptTraffic, "peer"> {}
+
+/** Traffic that another program drops. */
+export interface OtherFirewall extends ExemptTraffic {
+  /** For display, such as `iptables INPUT`. */
+  readonly where: string;
+}
+
 /** Traffic that agents exempt from their rules, by workload id. */
-export type ExemptPorts = ReadonlyMap<string, readonly PortRange[]>;
+export type ExemptPorts = ReadonlyMap<string, readonly ExemptRange[]>;
 
 /**
  * Everything besides the rules that decides whether a connection passes: where each workload runs,
@@ -32,11 +43,15 @@ export type ExemptPorts = ReadonlyMap<string, readonly PortRange[]>;
 export class FleetModel {
   readonly records: ReadonlyMap<string, WorkloadRecord>;
   readonly statuses: ReadonlyMap<string, WorkloadStatus>;
-  /** The ports that are open to everyone. Hosts that have not reported them are absent. */
+  /** What each host passes without a rule, as the analyses decide it. */
+  readonly exemptions: ReadonlyMap<string, HostExemptions>;
+  /** The ports that no inbound rule can close. Hosts that have not reported them are absent. */
   readonly alwaysAccept: ExemptPorts;
   /** The ports that outbound rules do not filter, for every process and for the agent's user. */
   readonly alwaysSend: ExemptPorts;
   readonly agentSends: ExemptPorts;
+  /** The ports that only the admin tier's outbound rules filter. */
+  readonly fallbackSend: ExemptPorts;
   /** Ids of the hosts that have an agent whose always-accept ports no gateway knows. */
   readonly unknown: readonly string[];
   /** The host of each guest, which always reaches it. */
@@ -79,13 +94,19 @@ export class FleetModel {
       const status = this.statuses.get(this.networkOwnerOf(id));
       return status === undefined ? [] : { id, facts: readHostFacts(status.facts) };
     });
-    const reported = (list: "alwaysAccept" | "alwaysSend" | "alwaysSendAgent"): ExemptPorts =>
+    this.exemptions = internedExemptions(reports);
+    const reported = (
+      list: "alwaysAccept" | "alwaysSend" | "alwaysSendAgent" | "fallbackSend",
+    ): ExemptPorts =>
       new Map(
-        reports.flatMap(({ id, facts }) => (facts[list] ? [[id, parsePorts(facts[list])]] : [])),
+        reports.flatMap(({ id, facts }) =>
+          facts[list] ? [[id, exemptRanges(parseEntries(facts[list]))]] : [],
+        ),
       );
     this.alwaysAccept = reported("alwaysAccept");
     this.alwaysSend = reported("alwaysSend");
     this.agentSends = reported("alwaysSendAgent");
+    this.fallbackSend = reported("fallbackSend");
     this.unknown = others
       .filter(({ id, leased }) => leased || (this.statuses.get(id)?.session ?? 0n) > 0n)
       .flatMap(({ id }) => (this.alwaysAccept.has(id) ? [] : [id]));
@@ -94,6 +115,15 @@ export class FleetModel {
   get workloads(): readonly WorkloadSpec[] {
     this.#workloads ??= Array.from(this.records.values(), workloadSpec);
     return this.#workloads;
+  }
+
+  /** Returns the traffic that other programs drop on a host although its rules allow it. */
+  otherFirewalls(id: string): OtherFirewall[] {
+    const entries = readHostFacts(this.statuses.get(id)?.facts).otherFirewall;
+    return entries.flatMap((entry) => {
+      const [traffic = "", ...where] = entry.split(" ");
+      return parseEntries([traffic]).map((each) => ({ ...each, where: where.join(" ") }));
+    });
   }
 
   /** True for a guest whose rules may not be in force, by its host's report. */
@@ -185,11 +215,31 @@ export function unknownPortsText(unknown: readonly string[]): string {
   return `always-accept ports are unknown for ${who}: no agent report is available`;
 }
 
-function parsePorts(entries: readonly string[]): PortRange[] {
-  return [...new Set(entries)].flatMap((entry) => {
-    const parsed = parseProtocolPorts(entry);
-    if (typeof parsed === "string") return [];
-    const { protocol, ports } = parsed;
-    return (ports.length === 0 ? [ALL_PORTS] : ports).map((span) => ({ protocol, ...span }));
-  });
+/** Parses a list that an agent has reported. Invalid entries are left out. */
+export function parseEntries(entries: readonly string[] = []): ExemptTraffic[] {
+  return [...new Set(entries)].map(parseExemptTraffic).filter((each) => typeof each !== "string");
+}
+
+/** Returns one range for each span of each entry. A whole protocol has all ports. */
+export function exemptRanges(entries: readonly ExemptTraffic[]): ExemptRange[] {
+  return entries.flatMap(({ ports, ...entry }) =>
+    (ports.length === 0 ? [ALL_PORTS] : ports).map((span) => ({ ...entry, ...span })),
+  );
+}
+
+function internedExemptions(
+  reports: readonly { readonly id: string; readonly facts: HostFacts }[],
+): Map<string, HostExemptions> {
+  const known = new Map<string, HostExemptions>();
+  return new Map(
+    reports.map(({ id, facts: { alwaysAccept, fallback, alwaysSend, fallbackSend } }) => {
+      const key = [alwaysAccept, fallback, alwaysSend, fallbackSend].join(" ");
+      const exemptions = known.get(key) ?? {
+        inbound: { absolute: parseEntries(alwaysAccept), fallback: parseEntries(fallback) },
+        outbound: { absolute: parseEntries(alwaysSend), fallback: parseEntries(fallbackSend) },
+      };
+      known.set(key, exemptions);
+      return [id, exemptions];
+    }),
+  );
 }

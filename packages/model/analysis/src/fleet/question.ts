@@ -96,10 +96,11 @@ function localHolder(
   return more.length > 0 ? undefined : local.find(({ host }) => host === site)?.id;
 }
 
-/** Asks the rules, as if the `unfiltered` ends were not enforced. */
+/** Asks the rules, as if the `unfiltered` ends were not enforced, and with the hosts' `exemptions`. */
 export function askRules(
   question: Question,
   unfiltered: ExplainOptions["unfiltered"] = [],
+  exemptions?: ExplainOptions["exemptions"],
 ): ConnectionExplanation {
   const { configuration, fleet, from, to, port, protocol } = question;
   // Only the holders of the ends' addresses matter, which keeps a service with many endpoints cheap.
@@ -110,7 +111,7 @@ export function askRules(
   const workloads = isPrefix
     ? fleet.workloads
     : withHosts([...ends, ...sharing], (id) => fleet.find(id));
-  const options = { ...question, unfiltered };
+  const options = { ...question, unfiltered, exemptions };
   return explainConnection(configuration, workloads, from, to, port, protocol, options);
 }
 

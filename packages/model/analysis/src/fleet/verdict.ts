@@ -1,5 +1,5 @@
 /** The result types of `connectionVerdict`. */
-import type { ConnectionExplanation } from "../explain/explanation.ts";
+import type { ConnectionExplanation, UsedExemption } from "../explain/explanation.ts";
 
 /** A workload, address and port to which a connection may be sent. */
 export interface ServiceTarget {
@@ -26,7 +26,8 @@ export type GapKind =
   | "domain"
   | "name-address"
   | "names-not-learned"
-  | "source-check";
+  | "source-check"
+  | "other-firewall";
 
 /** A reason why real packets may differ from a verdict. */
 export interface VerdictGap {
@@ -38,14 +39,15 @@ export interface VerdictGap {
 
 /** The reason why one end lets a connection through whatever its rules say. */
 export interface Exemption {
-  readonly by: "always-accept" | "always-send" | "no-agent";
+  readonly by: UsedExemption["by"] | "no-agent";
   readonly why: string;
 }
 
 /** What happens to a connection, by the rules and by what the agents of its ends report. */
-export interface ConnectionVerdict extends Omit<ConnectionExplanation, "by"> {
+export interface ConnectionVerdict extends Omit<ConnectionExplanation, "by" | "exempted"> {
   /**
    * Why it passes, or `none`. `always-accept` and `always-send`: an agent keeps the port open.
+   * `fallback`: no rule allows it, but none lists or denies a port that its host leaves open till then.
    * `no-agent`: the rules would deny it, but no agent enforces that end.
    * `own-host`: the source is the destination itself, or the host of that guest.
    * `masquerade`: the destination would deny the guest, but sees and allows its host.

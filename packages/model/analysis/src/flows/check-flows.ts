@@ -19,6 +19,7 @@ import { closingHeldPods } from "./held-pods.ts";
 import { splitNoise } from "./noise.ts";
 import { protocolOf, recordedPort, targetText, VRRP } from "./protocol.ts";
 import { withPublishedCalls } from "./published-calls.ts";
+import { recordedFallbacks } from "./recorded-fallbacks.ts";
 import { type ReplicaHistory, replicaHistories } from "./replicas.ts";
 import {
   candidatesOf,
@@ -129,7 +130,8 @@ interface CountedDay {
 export function* checkFlows(question: FlowCheckInput): Generator<void, FlowCheck, void> {
   const { before, after, workloads, weakened, missing, outbound, span } = question;
   const table = withPublishedCalls(question.table, after, workloads);
-  const closing = closingWorkloads(before, after, workloads, weakened);
+  const fallbacks = recordedFallbacks(question.table, outbound?.table);
+  const closing = closingWorkloads(before, after, workloads, weakened, fallbacks);
   yield;
   const registered = new Set(workloads.map(({ id }) => id));
   const endsOf = (direction: FlowDirection, evidence: FlowEvidence | undefined): RecordedEnd[] => {
@@ -162,7 +164,7 @@ export function* checkFlows(question: FlowCheckInput): Generator<void, FlowCheck
     party: number,
     flow: Pick<ObservedFlow, "protocol" | "port">,
   ) => {
-    recorded ??= new RecordedConnections(before, after, workloads, parties, weakened);
+    recorded ??= new RecordedConnections(before, after, workloads, parties, weakened, fallbacks);
     const [protocol, port] = [protocolOf(flow.protocol), recordedPort(flow.protocol, flow.port)];
     return direction === "inbound"
       ? recorded.outcome(workload, party, protocol, port)

@@ -1,4 +1,5 @@
 import { append, type Configuration, clusterHoldReason, type WorkloadSpec } from "@ringwall/policy";
+import { FALLBACK_RULE_ID } from "@ringwall/rendered/decide";
 import { type FlowParty, FlowVerdict } from "@ringwall/wire";
 import { bareAddress } from "../connections/address-classes.ts";
 import { FleetTooLargeError } from "../connections/compared-fleet.ts";
@@ -7,6 +8,7 @@ import { RecordedConnections } from "../connections/recorded-connections.ts";
 import { withHosts } from "../connections/selector-filters.ts";
 import type { FlowTable } from "./flow-table.ts";
 import { protocolOf, recordedPort } from "./protocol.ts";
+import { recordedFallbacks } from "./recorded-fallbacks.ts";
 import { candidatesOf, recordedCaller, type Source } from "./source.ts";
 import type { ObservedFlow } from "./stored-day.ts";
 
@@ -81,7 +83,14 @@ function batchEvaluator(
     return byName.get(id) ?? { ...placeholder({ id, labels }), ...(host && { host }) };
   });
   const involved = withHosts([...local, ...remote], (id) => byName.get(id) ?? []);
-  const recorded = new RecordedConnections(configuration, configuration, involved, parties);
+  const recorded = new RecordedConnections(
+    configuration,
+    configuration,
+    involved,
+    parties,
+    [],
+    recordedFallbacks(table),
+  );
   const relabel = createRelabeller(recorded);
 
   const verdictOf = (workload: string, source: Source, { protocol, port }: ObservedFlow) =>
@@ -98,6 +107,8 @@ function batchEvaluator(
     const found = verdictOf(workload, flow.source, flow);
     if (found === undefined) return flow;
     const { allowed, rule } = found;
+    if (rule === FALLBACK_RULE_ID)
+      return { ...flow, verdict: FlowVerdict.FALLBACK, rule: "", deniedBy: "" };
     if (allowed) return { ...flow, verdict: FlowVerdict.ALLOWED, rule, deniedBy: "" };
     // If a selector allowed an unattributed address, it was a workload whose labels are unknown.
     const wasSelected =

@@ -69,6 +69,7 @@ const VERDICTS = [
   FlowVerdict.NOT_ALLOWED,
   FlowVerdict.ALWAYS_ACCEPTED,
   FlowVerdict.UNKNOWN,
+  FlowVerdict.FALLBACK,
 ];
 
 /**
@@ -93,6 +94,8 @@ export class StoredDay {
   readonly host: string;
   /** True if one of the flows is VRRP. */
   readonly hasVrrp: boolean;
+  /** The traffic of the flows that passed only through the host's fallback. */
+  readonly fallbackTargets: readonly Pick<ObservedFlow, "protocol" | "port">[];
   /** True if the flows are made up for an example. */
   readonly isSample: boolean;
   /** True if the workload was enforced when it sent the page. */
@@ -110,6 +113,7 @@ export class StoredDay {
     this.direction = direction;
     this.isRecorded = data !== undefined;
     this.hasVrrp = flows.some(({ protocol }) => protocol === VRRP);
+    this.fallbackTargets = fallbackTargetsOf(flows);
     this.isSample = sample;
     this.isEnforced = mode === EnforcementMode.ENFORCED;
     this.day = day;
@@ -319,4 +323,15 @@ export function encodeFlow(flow: Omit<ObservedFlow, "rule" | "deniedBy">) {
     firstUnixS: BigInt(flow.firstS),
     lastUnixS: BigInt(flow.lastS),
   });
+}
+
+const NO_TARGETS: StoredDay["fallbackTargets"] = [];
+
+function fallbackTargetsOf(flows: readonly Flow[]): StoredDay["fallbackTargets"] {
+  const passed = flows.filter(({ verdict }) => verdict === FlowVerdict.FALLBACK);
+  if (passed.length === 0) return NO_TARGETS;
+  const targets = passed.map(
+    ({ protocol, port }) => [`${protocol} ${port}`, { protocol, port }] as const,
+  );
+  return [...new Map(targets).values()];
 }

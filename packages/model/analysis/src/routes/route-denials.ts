@@ -3,7 +3,6 @@ import { type Configuration, siteOf, visibleAddresses, type WorkloadSpec } from 
 import { Protocol, RuleTier } from "@ringwall/wire";
 import type { RecordedCaller } from "../connections/recorded-callers.ts";
 import { RecordedConnections } from "../connections/recorded-connections.ts";
-import { overlaps } from "../fleet/agent-report.ts";
 import { type FleetModel, RULES_ONLY } from "../fleet/fleet-model.ts";
 import type { ResolvedRoute, RoutedEndpoint, RoutedPort } from "./resolved-route.ts";
 
@@ -65,7 +64,14 @@ export class RouteDenials {
       for (const endpoint of endpoints)
         add(this.#dialledAt(endpoint), endpoint.address, endpoint.slice !== undefined);
     }
-    this.#rules = new RecordedConnections(before, configuration, workloads, parties, weakened);
+    this.#rules = new RecordedConnections(
+      before,
+      configuration,
+      workloads,
+      parties,
+      weakened,
+      model.exemptions,
+    );
   }
 
   denied(caller: WorkloadSpec, { ports, standby }: ResolvedRoute): DeniedEndpoints[] {
@@ -108,7 +114,6 @@ export class RouteDenials {
   #deniedOn(caller: WorkloadSpec, port: RoutedPort) {
     const { id } = caller;
     const rules = this.#rules;
-    const { alwaysAccept, alwaysSend } = this.#model;
     const partiesOf = (spec: WorkloadSpec, addresses = spec.addresses) =>
       addresses
         .filter(
@@ -121,19 +126,11 @@ export class RouteDenials {
     const hosts = visible.length < own.length ? this.#natOf(caller) : [];
     const afar = [...visible, ...hosts.flatMap((host) => partiesOf(host))];
     const classes = [own, afar].map((some) => some.map((source) => rules.classesOf(source)));
-    const key = JSON.stringify([
-      rules.profileOf(id),
-      rules.isEnforced(id),
-      classes,
-      alwaysSend.get(id),
-      hosts[0]?.id,
-    ]);
+    const key = JSON.stringify([rules.profileOf(id), rules.isEnforced(id), classes, hosts[0]?.id]);
     const byCaller = this.#known.get(port) ?? new Map<string, readonly RoutedEndpoint[]>();
     const protocol = port.protocol === "udp" ? Protocol.UDP : Protocol.TCP;
     const denies = (way: "inbound" | "outbound", local: string, party: number, number: number) => {
-      const exempt = (way === "inbound" ? alwaysAccept : alwaysSend).get(local) ?? [];
-      if (!rules.isEnforced(local) || overlaps(exempt, { protocol, start: number, end: number }))
-        return false;
+      if (!rules.isEnforced(local)) return false;
       const verdict = rules.verdict(way, local, party, protocol, number);
       return verdict?.allowed === false && !verdict.isConditional;
     };

@@ -1,8 +1,16 @@
 import { isIpv6 } from "@ringwall/addresses";
 import { renderPolicies } from "@ringwall/engine/testing";
 import { type Configuration, containsCidr, type WorkloadSpec } from "@ringwall/policy";
-import { decideOne, rulesInOrder } from "@ringwall/rendered/decide";
-import { EnforcementMode, type Protocol, RuleDirection } from "@ringwall/wire";
+import { appliesTo, type BodyRule, decideOne, rulesInOrder } from "@ringwall/rendered/decide";
+import {
+  EnforcementMode,
+  type Protocol,
+  type ProtocolPorts,
+  RuleAction,
+  RuleDirection,
+  RuleTier,
+} from "@ringwall/wire";
+import { directed, type FleetExemptions } from "../connections/exemption-rules.ts";
 
 /** A protocol and port. For ICMP, the port is an `icmpPort`. */
 export interface Packet {
@@ -15,7 +23,14 @@ export class RenderedFleet {
   readonly #workloads: readonly WorkloadSpec[];
   readonly #policies: ReturnType<typeof renderPolicies>;
 
-  constructor(configuration: Configuration, workloads: readonly WorkloadSpec[]) {
+  readonly #exemptions: FleetExemptions | undefined;
+
+  constructor(
+    configuration: Configuration,
+    workloads: readonly WorkloadSpec[],
+    exemptions?: FleetExemptions,
+  ) {
+    this.#exemptions = exemptions;
     this.#workloads = workloads;
     this.#policies = renderPolicies(configuration, workloads);
   }
@@ -31,9 +46,32 @@ export class RenderedFleet {
   allows(id: string, direction: RuleDirection, address: string, packet: Packet): boolean {
     const policy = this.#policies.get(id);
     if (policy?.mode !== EnforcementMode.ENFORCED) return true;
-    return decideOne(rulesInOrder(policy, direction), { direction, ...packet }, ({ peerCidrs }) =>
-      peerCidrs.some((cidr) => containsCidr(cidr, address)),
-    ).allowed;
+    const rules = rulesInOrder(policy, direction);
+    const traffic = { direction, ...packet };
+    const hasPeer = ({ peerCidrs }: BodyRule) =>
+      peerCidrs.some((cidr) => containsCidr(cidr, address));
+    const { allowed, rule } = decideOne(rules, traffic, hasPeer);
+    const { absolute, fallback } = directed(this.#exemptions?.get(id), direction);
+    const lists = ({ protocol, ports }: ProtocolPorts) =>
+      protocol === packet.protocol &&
+      ports.some(({ start, end }) => start <= packet.port && packet.port <= end);
+    if (
+      allowed ||
+      absolute.some((each) => lists(each) && containsCidr(each.peer ?? address, address))
+    )
+      return true;
+    if (!fallback.some(lists) || rule?.tier === RuleTier.ADMIN) return false;
+    if (direction === RuleDirection.OUTBOUND) return true;
+    if (rules.some((each) => each.action === RuleAction.ALLOW && lists(each))) return false;
+    // `closed-in` does not close a fallback port, but the deny rules behind it do.
+    if (rule?.tier !== RuleTier.ORDINARY) return rule === undefined;
+    return !rules.some(
+      (each) =>
+        each.action === RuleAction.DENY &&
+        each.tier > RuleTier.ORDINARY &&
+        appliesTo(each, traffic) &&
+        hasPeer(each),
+    );
   }
 
   /** True if the source address belongs to no workload, or one of its holders can send. */

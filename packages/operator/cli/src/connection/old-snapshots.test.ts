@@ -55,7 +55,17 @@ it("finds the commit of the apply in a history that names no repo", async () => 
   const estate = await read("0.7.0");
   const commits = estate.commits.map((commit) => ({ ...commit, applies: [] }));
   const upgraded = upgradeSnapshot({ ...estate, commits });
-  expect(toJson(EstateFileSchema, upgraded)).toEqual(toJson(EstateFileSchema, estate));
+  expect(toJson(EstateFileSchema, upgraded)).toEqual(
+    toJson(EstateFileSchema, { ...estate, hostStatuses: upgraded.hostStatuses }),
+  );
+});
+
+it("keeps the always-accept ports of 0.8.0 absolute", async () => {
+  const estate = await read("0.8.0", { alwaysAccept: { "db-1": "tcp/22" } });
+  const statuses = await listStatus(new SnapshotOperator(upgradeSnapshot(estate)));
+  expect(statuses.map(({ workload, facts }) => [workload, facts])).toEqual([
+    ["db-1", { always_accept: "tcp/22" }],
+  ]);
 });
 
 it("gives a reason to an unfiltered guest that has only a sentence", async () => {

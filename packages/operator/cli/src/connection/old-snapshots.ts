@@ -8,9 +8,11 @@ import {
   EstateCommitSchema,
   type EstateFile,
   RepoApplySchema,
+  type ReportedFacts,
   StatusReason,
   toHex,
   type WorkloadStatus,
+  WorkloadStatusSchema,
 } from "@ringwall/wire";
 
 const NOT_ENFORCED = "not enforced:";
@@ -21,7 +23,18 @@ export function upgradeSnapshot(estate: EstateFile): EstateFile {
     ...estate,
     commits: withLastApply(estate),
     guestStatuses: estate.guestStatuses.map(withReason),
+    hostStatuses: [...estate.hostStatuses, ...alwaysAcceptStatuses(estate)],
   };
+}
+
+/** Up to 0.8.0, a snapshot had only the always-accept ports of each host, and no host had a fallback. */
+function alwaysAcceptStatuses({ alwaysAccept }: EstateFile): WorkloadStatus[] {
+  return Object.entries(alwaysAccept).map(([workload, ports]) =>
+    create(WorkloadStatusSchema, {
+      workload,
+      facts: { always_accept: ports } satisfies ReportedFacts,
+    }),
+  );
 }
 
 /** Before 0.7.0, a control plane had one repo, and only the head's ledger said which. */

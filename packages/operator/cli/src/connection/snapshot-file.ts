@@ -29,7 +29,6 @@ import {
   type ReportedFacts,
   readBridgeAddresses,
   readContainerSubnets,
-  readHostFacts,
   readNodeNetwork,
   toHex,
   type WorkloadRecord,
@@ -59,12 +58,12 @@ export async function writeSnapshotFile(operator: Operator, file: string): Promi
     environment: tree.environment,
     ...(tree.commit === undefined ? {} : { head: tree.commit }),
     workloads: workloads.map(keepPolicyFields),
-    alwaysAccept: Object.fromEntries(
-      statuses.flatMap(({ workload, facts }) => {
-        const ports = readHostFacts(facts).alwaysAccept?.join();
-        return ports === undefined ? [] : [[workload, ports]];
-      }),
-    ),
+    hostStatuses: statuses.flatMap(({ workload, facts }) => {
+      const lists = SAVED_FACTS.flatMap((key) =>
+        facts[key] === undefined ? [] : [[key, facts[key]]],
+      );
+      return lists.length === 0 ? [] : { workload, facts: Object.fromEntries(lists) };
+    }),
     guestStatuses: statuses.flatMap(({ workload, reason, cause, detail, guestGaps }) =>
       guests.has(workload) ? { workload, reason, cause, detail, guestGaps } : [],
     ),
@@ -78,6 +77,15 @@ export async function writeSnapshotFile(operator: Operator, file: string): Promi
   await writeFile(file, `${toJsonString(EstateFileSchema, estate)}\n`, { mode: 0o600 });
   return workloads.length;
 }
+
+/** The facts that decide what a host passes without a rule. */
+const SAVED_FACTS: readonly (keyof ReportedFacts)[] = [
+  "always_accept",
+  "always_send",
+  "always_send_agent",
+  "fallback",
+  "fallback_send",
+];
 
 /** Keeps only the fields that determine rules, modes and routes. Omits agent keys and subnets. */
 function keepPolicyFields(record: WorkloadRecord): WorkloadRecord {
@@ -191,7 +199,7 @@ export class SnapshotOperator implements Operator {
   }
 
   #answer(verb: string, body: unknown): object {
-    const { commits, workloads, alwaysAccept } = this.#snapshot;
+    const { commits, workloads, hostStatuses } = this.#snapshot;
     // The verb determines the request type.
     switch (verb) {
       case "config.tree":
@@ -214,12 +222,7 @@ export class SnapshotOperator implements Operator {
         return { workloads, more: false, clusterPolicies: this.#snapshot.clusterPolicies };
       case "status.list":
         return {
-          workloads: [
-            ...Object.entries(alwaysAccept).map(([workload, ports]) => {
-              return { workload, facts: { always_accept: ports } satisfies ReportedFacts };
-            }),
-            ...this.#snapshot.guestStatuses,
-          ],
+          workloads: [...hostStatuses, ...this.#snapshot.guestStatuses],
           more: false,
         };
       default:

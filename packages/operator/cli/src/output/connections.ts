@@ -15,6 +15,7 @@ import {
   outboundParts,
   outboundText,
   type SetNames,
+  toEveryone,
   warningText,
 } from "@ringwall/client";
 import type { PortRange } from "@ringwall/policy";
@@ -91,7 +92,7 @@ export function connectionParts(
   const lines = moves.map((move) => moveText(move, names));
   const warnings = routeWarnings.map((warning) => warningText(warning, names));
   const ofGuests = [...guestCaveatLines(guestCaveats), ...(guests ? [OWN_HOST_TEXT] : [])];
-  const sent = alwaysSend.map((port) => openText(port, names));
+  const sent = alwaysSend.map((port) => openText(port, names, "to"));
   const open = alwaysAccept.map((port) => openText(port, names));
   return [
     ...part(`Opens ${opens.length}`, opens),
@@ -103,7 +104,9 @@ export function connectionParts(
       title: `Once all workloads are enforced, ${each.title}`,
     })),
     ...(ofGuests.length === 0 ? [] : [{ title: "Guests", lines: ofGuests }]),
-    ...(open.length === 0 ? [] : [{ title: "Open to everyone (always-accept)", lines: open }]),
+    ...(open.length === 0
+      ? []
+      : [{ title: `Open${toEveryone(alwaysAccept)} (always-accept)`, lines: open }]),
     ...(sent.length === 0 ? [] : [{ title: "Always let out (always-send)", lines: sent }]),
     ...(moves.length === 0 ? [] : [{ title: `Moves ${moves.length}`, lines }]),
     ...(warnings.length === 0 ? [] : [{ title: "Route warnings", lines: warnings }]),

@@ -248,3 +248,119 @@ tests:
     `);
   });
 });
+
+describe("explain, beside a host's own lists", () => {
+  const FACTS = {
+    always_accept: "tcp/8443@192.0.2.0/28",
+    always_send: "udp/53@10.0.9.53/32",
+    always_send_agent: "udp/53@10.0.9.53/32",
+    fallback: "tcp/22",
+  };
+  const SSH = `---
+{ kind: Ruleset, name: ssh, scope: role=db, rules: [{ name: bastion, peers: [role=bastion], ports: [22] }] }
+`;
+  const ask = (question, documents = "", facts = {}) => {
+    const [from, to, target] = question.split(" ");
+    const statuses = RECORDS.map(({ id }) =>
+      create(WorkloadStatusSchema, {
+        workload: id,
+        session: 1n,
+        ackedVersion: 1n,
+        facts: { ...FACTS, ...facts },
+      }),
+    );
+    const query = { from, to, ...parseConnectionTarget(target) };
+    const verdict = connectionVerdict(
+      treeOf(OUTBOUND + documents).configuration,
+      new FleetModel(RECORDS, statuses),
+      query,
+    );
+    return formatExplanation(PLAIN, { from, to, target, ...verdict }, 80).join("\n");
+  };
+
+  it("says that a call passes only through the fallback", () => {
+    expect(ask("ops-1 db-1 22/tcp")).toMatchInlineSnapshot(`
+      "PASSES  ops-1 → db-1 22/tcp  (db-1 is in enforced mode)
+        it passes only through the fallback: db-1 leaves the port open until an
+          allow rule lists it or a rule denies it
+        nearest: db/sql, but
+          ✗ it allows port 5432, 6432, not 22"
+    `);
+  });
+
+  it("names the deny rule that beats the fallback", () => {
+    expect(ask("lab-1 db-1 22/tcp")).toMatchInlineSnapshot(`
+      "DENIED  lab-1 → db-1 22/tcp  (db-1 is in enforced mode)
+        ✗ guard/no-lab (admin deny)
+          workloads role=lab by any protocol
+          covers 10.0.0.3/32
+          the address belonged to the expired workload lab-1
+        it is a fallback port of db-1, but the deny rule guard/no-lab beats the
+          fallback"
+    `);
+  });
+
+  it("names the rule that lists the port, although it has no peers now", () => {
+    expect(ask("ops-1 db-1 22/tcp", SSH)).toMatchInlineSnapshot(`
+      "DENIED  ops-1 → db-1 22/tcp  (db-1 is in enforced mode)
+        it is a fallback port of db-1, but ssh/bastion lists it, so only rules open
+          it
+        nearest: db/sql, but
+          ✗ it allows port 5432, 6432, not 22"
+    `);
+  });
+
+  it("keeps the list of an agent without a fallback absolute", () => {
+    expect(ask("lab-1 db-1 22/tcp", SSH, { always_accept: "tcp/22", fallback: "" })).toMatch(
+      /^PASSES/,
+    );
+  });
+
+  it("applies an absolute entry only to its prefix", () => {
+    expect(ask("192.0.2.1 db-1 8443/tcp")).toMatchInlineSnapshot(`
+      "PASSES  192.0.2.1 → db-1 8443/tcp  (db-1 is in enforced mode)
+        the port is open to 192.0.2.0/28: it is an always-accept port of db-1
+        nearest: db/sql, but
+          ✗ 192.0.2.1/32 is not among its peers (workloads *; 10.0.0.0/24)
+          ✗ it allows port 5432, 6432, not 8443"
+    `);
+    expect(ask("192.0.2.16 db-1 8443/tcp")).toMatch(/^DENIED {2}/);
+  });
+
+  it("lets DNS out only to the resolvers", () => {
+    expect(ask("web-1 10.0.9.53 53/udp")).toMatchInlineSnapshot(`
+      "PASSES  web-1 → 10.0.9.53 53/udp
+        outbound from web-1 (enforced mode)
+          ✗ no rule allows it, and ruleset "web" closes outbound traffic
+          nearest: web/sql, but
+            ✗ 10.0.9.53/32 is not among its peers (workloads role=db)
+            ✗ it allows tcp, not udp
+        the port is always let out to 10.0.9.53/32: it is an always-send port of
+          web-1"
+    `);
+    expect(ask("web-1 8.8.8.8 53/udp")).not.toMatch(/PASSES|gap|may pass/);
+    expect(ask("web-1 8.8.8.8 53/udp", "", { fallback_send: "udp/53" })).toMatchInlineSnapshot(`
+      "PASSES  web-1 → 8.8.8.8 53/udp
+        outbound from web-1 (enforced mode)
+          ✗ no rule allows it, and ruleset "web" closes outbound traffic
+          nearest: web/sql, but
+            ✗ 8.8.8.8/32 is not among its peers (workloads role=db)
+            ✗ it allows tcp, not udp
+        it passes only through the fallback: web-1 leaves the port open until an
+          admin rule denies it"
+    `);
+  });
+
+  it("shows a gap if another firewall drops what the rules allow", () => {
+    const facts = { other_firewall: "tcp/5432@10.0.0.4/32 iptables INPUT" };
+    expect(ask("ops-1 db-1 5432/tcp", "", facts)).toMatchInlineSnapshot(`
+      "ALLOWED  ops-1 → db-1 5432/tcp  (db-1 is in enforced mode)
+        ✓ db/sql: workloads *, 10.0.0.0/24 by tcp 5432, 6432
+          covers 10.0.0.4/32
+        gap: another firewall on db-1 drops this traffic (iptables INPUT); allow it
+          there too, and run \`ringwall doctor --host\` on that host to check"
+    `);
+    for (const other of ["web-1 db-1 5432/tcp", "ops-1 db-1 6432/tcp", "lab-1 db-1 5432/tcp"])
+      expect(ask(other, "", facts)).not.toContain("firewall");
+  });
+});

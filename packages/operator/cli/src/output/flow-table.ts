@@ -35,6 +35,7 @@ export function flowTable(out: Out, rows: readonly FlowRow[], outbound = false):
                   ),
                 ]
               : []),
+            ...(verdict === "FALLBACK" ? ["fallback"] : []),
             ...(answer === "UNANSWERED" ? ["unanswered"] : []),
             ...(answer === "EPHEMERAL" ? ["past ephemeral port"] : []),
             ...(otherHolders ? [`may be ${otherHolders.join(" or ")}`] : []),

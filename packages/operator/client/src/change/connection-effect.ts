@@ -6,6 +6,7 @@ import {
   FleetTooLargeError,
   type GuestCaveats,
   guestCaveats,
+  onlyFallbacks,
   type RouteEffect,
   routeEffect,
   SetNames,
@@ -39,7 +40,7 @@ export interface ConnectionEffect extends ConnectionChanges, RouteEffect {
   readonly onceEnforced?: ConnectionChanges;
   /** Describes sets of workloads for display, using their labels after the change. */
   readonly names: FleetNames;
-  /** Ports within `opens` and `closes` that agents keep open to everyone; absent if not read. */
+  /** Ports within `opens` and `closes` that agents keep open; absent if not read. */
   readonly alwaysAccept?: readonly AlwaysAcceptPort[];
   /** Ports within `outbound` that agents always let out; absent if not read or without `outbound`. */
   readonly alwaysSend?: readonly AlwaysAcceptPort[];
@@ -129,8 +130,10 @@ function effectOf(
   // A host-network pod's own rules change nothing. Its connections are listed under its node.
   const owners = workloads.filter(({ id }) => (model?.networkOwnerOf(id) ?? id) === id);
   return withSizeLimitError(() => {
-    const changes = connectionChanges(before, after, owners, weakened);
-    const onceEnforced = changesOnceEnforced(changes, before, after, owners, weakened);
+    // The absolute lists are the same on both sides, and are listed apart.
+    const fallbacks = model && onlyFallbacks(model.exemptions);
+    const changes = connectionChanges(before, after, owners, weakened, fallbacks);
+    const onceEnforced = changesOnceEnforced(changes, before, after, owners, weakened, fallbacks);
     return {
       ...changes,
       ...(onceEnforced && { onceEnforced }),

@@ -1,5 +1,5 @@
 import { explainConnection, FleetModel } from "@ringwall/analysis";
-import { containsTraffic, parseTestTarget, type WorkloadSpec } from "@ringwall/policy";
+import { parseTestTarget, type WorkloadSpec } from "@ringwall/policy";
 import { NodeRole, type WorkloadStatus } from "@ringwall/wire";
 import type { FleetSnapshot } from "../fleet/fleet.ts";
 import { formatIdList } from "../text/id-list.ts";
@@ -60,18 +60,13 @@ function cutBy(
   enforced: ReadonlySet<string>,
 ): (from: string, to: string, targets: readonly string[]) => boolean {
   const specs = new Map(fleet.workloads.map(({ workload }) => [workload.id, workload]));
-  const { alwaysAccept, alwaysSend } = new FleetModel(fleet.registry.workloads, statuses);
+  const { exemptions } = new FleetModel(fleet.registry.workloads, statuses);
   const passes = (ends: readonly WorkloadSpec[], from: string, to: string, target: string) =>
     (parseTestTarget(target) ?? []).some(({ protocol, start }) => {
       // An agent's own connection to NATS is exempt from its host's outbound rules.
-      const isSent =
-        NATS.includes(target) || containsTraffic(alwaysSend.get(from) ?? [], protocol, start);
-      const isAccepted = containsTraffic(alwaysAccept.get(to) ?? [], protocol, start);
-      const unfiltered = [
-        ...(isSent ? (["source"] as const) : []),
-        ...(isAccepted ? (["destination"] as const) : []),
-      ];
-      return explainConnection(fleet.configuration, ends, from, to, start, protocol, { unfiltered })
+      const unfiltered = NATS.includes(target) ? (["source"] as const) : [];
+      const options = { unfiltered, exemptions };
+      return explainConnection(fleet.configuration, ends, from, to, start, protocol, options)
         .allowed;
     });
   return (from, to, targets) => {

@@ -1,5 +1,5 @@
 /** Divides traffic into classes that get one verdict, so that a question can cover many ports. */
-import type { FleetModel } from "@ringwall/analysis";
+import { exemptRanges, type FleetModel } from "@ringwall/analysis";
 import { matches } from "@ringwall/labels";
 import {
   ALL_PORTS,
@@ -65,9 +65,11 @@ export function namedRanges(
       ]),
     ];
     return [
-      ...[model.alwaysAccept, model.alwaysSend, model.agentSends].flatMap(
+      ...[model.alwaysAccept, model.alwaysSend, model.agentSends, model.fallbackSend].flatMap(
         (each) => each.get(id) ?? [],
       ),
+      ...exemptRanges(model.exemptions.get(id)?.inbound.fallback ?? []),
+      ...exemptRanges(model.otherFirewalls(id)),
       ...ports.flatMap((port) =>
         USUAL.filter(protocolHasPorts).map((protocol) => ({ protocol, start: port, end: port })),
       ),

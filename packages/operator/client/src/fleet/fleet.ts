@@ -92,13 +92,15 @@ export function verdictInputs({ statuses }: FleetModel): string {
 /** Like `verdictInputs`, for what the matrix and connection tests read. */
 export function reportInputs({
   alwaysAccept,
+  exemptions,
   unknown,
   hosts,
   guests,
   statuses,
 }: FleetModel): string {
   return JSON.stringify([
-    [...alwaysAccept],
+    [...alwaysAccept.keys()],
+    [...exemptions],
     unknown,
     [...guests],
     Array.from(hosts.values(), (id) => canIsolate(statuses.get(id))),

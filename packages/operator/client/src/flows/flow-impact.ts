@@ -6,6 +6,7 @@ import {
   encodeFlowCheck,
   type FlowDirection,
   FlowTable,
+  onlyFallbacks,
   protocolOf,
   recordedPort,
 } from "@ringwall/analysis";
@@ -130,9 +131,11 @@ export async function checkListedFlowImpact(
   nowMs: number,
   windowMs = WEEK_MS,
 ): Promise<FlowImpact> {
-  const { before, after, workloads, edited = [] } = sides;
+  const { before, after, workloads, model, edited = [] } = sides;
   const sinceMs = nowMs - Math.ceil(windowMs / 1_000) * 1_000;
-  const closing = withSizeLimitError(() => closingWorkloads(before, after, workloads));
+  const closing = withSizeLimitError(() =>
+    closingWorkloads(before, after, workloads, [], model && onlyFallbacks(model.exemptions)),
+  );
   const list = async (direction: FlowDirection) => {
     const ids = new Set([...closing[direction], ...edited]);
     if (ids.size === 0) return { records: [], missing: [] };

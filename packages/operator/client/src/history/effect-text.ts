@@ -20,14 +20,18 @@ import { formatIcmpTargets, type PortRange, uncoveredTraffic } from "@ringwall/p
 import { tagsText } from "@ringwall/routes";
 import { Protocol, protocolHasPorts, protocolName } from "@ringwall/wire";
 import type { ConnectionEffect, FleetNames } from "../change/connection-effect.ts";
-import { type AlwaysAcceptPort, OWN_HOST_TEXT } from "../matrix/always-accept.ts";
+import {
+  type AlwaysAcceptPort,
+  exemptText,
+  OWN_HOST_TEXT,
+  toEveryone,
+} from "../matrix/always-accept.ts";
 
 const NAMES_SHOWN = 3;
 const NO_CHANGES = { opens: [], closes: [] };
 const OUTSIDE = "outside the fleet";
 const IN_POOL = "in a container network";
 const ALWAYS_SEND_TITLE = "outbound traffic that stays allowed (always-send)";
-const ALWAYS_ACCEPT_TITLE = "ports that stay open to everyone (always-accept)";
 
 /** A heading and its lines, or a sentence without lines. */
 export interface EffectSection {
@@ -82,8 +86,13 @@ export function effectSections(
     ...guestCaveatLines(guestCaveats).map((line) => sentence("warning", line)),
     ...(guests === undefined ? [] : [sentence("warning", OWN_HOST_TEXT)]),
     ...[
-      section("warning", ALWAYS_ACCEPT_TITLE, alwaysAccept, (port) => openText(port, names)),
-      section("warning", ALWAYS_SEND_TITLE, alwaysSend, (port) => openText(port, names)),
+      section(
+        "warning",
+        `ports that stay open${toEveryone(alwaysAccept)} (always-accept)`,
+        alwaysAccept,
+        (port) => openText(port, names),
+      ),
+      section("warning", ALWAYS_SEND_TITLE, alwaysSend, (port) => openText(port, names, "to")),
       section("plain", `moves ${moves.length}`, moves, (move) => moveText(move, names)),
       section("warning", "route warnings", routeWarnings, (each) => warningText(each, names)),
     ].filter(hasLines),
@@ -134,8 +143,12 @@ function isInPool(
 }
 
 /** Formats an always-accept port, such as `22/tcp on role=db (3)`. */
-export function openText({ target, workloads }: AlwaysAcceptPort, names: SetNames): string {
-  return `${target} on ${nameText(names.ofWorkloads(workloads))}`;
+export function openText(
+  port: AlwaysAcceptPort,
+  names: SetNames,
+  preposition: "from" | "to" = "from",
+): string {
+  return `${exemptText(port, preposition)} on ${nameText(names.ofWorkloads(port.workloads))}`;
 }
 
 /**

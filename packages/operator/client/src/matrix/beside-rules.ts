@@ -16,7 +16,14 @@ import {
   type WorkloadRecord,
   type WorkloadStatus,
 } from "@ringwall/wire";
-import { alwaysAcceptPorts } from "./always-accept.ts";
+import {
+  alwaysAcceptPorts,
+  exemptText,
+  fallbackPorts,
+  openFallbacksOf,
+  toEveryone,
+  unlessDenied,
+} from "./always-accept.ts";
 
 const NO_POLICY = "no agent has ever installed a policy here";
 const FILE_BACKEND = NOT_ENFORCING_REASONS["file-backend"];
@@ -43,7 +50,11 @@ export function isUnblocked(
 }
 
 /** Describes the traffic that can reach a workload although no rule allows it. */
-export function reachNote(model: FleetModel, { id, mode }: WorkloadMode): string {
+export function reachNote(
+  configuration: Configuration,
+  model: FleetModel,
+  { id, mode }: WorkloadMode,
+): string {
   if (mode === "") return "";
   const [record, status] = [model.records.get(id), model.statuses.get(id)];
   if (sharedNodeOf(record) !== "") return sharedNodeNote(record);
@@ -57,10 +68,20 @@ export function reachNote(model: FleetModel, { id, mode }: WorkloadMode): string
   if (model.unknown.includes(id)) {
     return "Its always-accept ports are unknown. All other traffic is denied.";
   }
-  const open = alwaysAcceptPorts(model.alwaysAccept, [id]).map(({ target }) => target);
-  return open.length === 0
-    ? "All other traffic is denied."
-    : `Open to everyone (always-accept): ${open.join(", ")}. All other traffic is denied.`;
+  const always = alwaysAcceptPorts(model.alwaysAccept, [id]);
+  const open = always.map((port) => exemptText(port, "from"));
+  const fallback = fallbackPorts(openFallbacksOf(configuration)(model), [id]).map(
+    (port) => port.target + unlessDenied(port),
+  );
+  return [
+    ...(open.length === 0
+      ? []
+      : [`Open${toEveryone(always)} (always-accept): ${open.join(", ")}.`]),
+    ...(fallback.length === 0
+      ? []
+      : [`Open until a rule lists it (fallback): ${fallback.join("; ")}.`]),
+    "All other traffic is denied.",
+  ].join(" ");
 }
 
 /** Describes what a workload with outbound rules can send although they deny it. */
@@ -74,12 +95,16 @@ export function sendNote(model: FleetModel, { id, mode }: WorkloadMode): string 
   }
   if (hasFileBackend(status)) return `Denied traffic still leaves: ${FILE_BACKEND}.`;
   if (hostOf(record) !== "") return isEnforcementUnknown(record, status) ? HOST_OFFLINE : "";
-  const { alwaysSend: common, alwaysSendAgent = [] } = readHostFacts(status?.facts);
+  const { alwaysSend: common, alwaysSendAgent = [], fallbackSend } = readHostFacts(status?.facts);
   if (common === undefined) return "Its always-send ports are unknown.";
   const own = alwaysSendAgent.filter((port) => !common.includes(port));
   const listed = (title: string, ports: readonly string[]) =>
     ports.length === 0 ? [] : [`${title}: ${ports.join(", ")}.`];
-  return [...listed("Always sent", common), ...listed("From the agent's user", own)].join(" ");
+  return [
+    ...listed("Always sent", common),
+    ...listed("From the agent's user", own),
+    ...listed("Sent unless an admin rule denies it", fallbackSend),
+  ].join(" ");
 }
 
 /** Describes what a guest's host does to its traffic besides applying its rules. */

@@ -12,7 +12,13 @@ import {
 import { type Configuration, formatTargets, type RuleSpec } from "@ringwall/policy";
 import type { FleetSnapshot } from "../fleet/fleet.ts";
 import { findNotEnforcing, type NotEnforcing } from "../fleet/not-enforcing.ts";
-import { type AlwaysAcceptPort, alwaysAcceptPorts } from "./always-accept.ts";
+import {
+  type AlwaysAcceptPort,
+  alwaysAcceptPorts,
+  type FallbackPort,
+  fallbackPorts,
+  openFallbacksOf,
+} from "./always-accept.ts";
 import type { MatrixSide } from "./matrix-view.ts";
 
 /** Evaluates who may reach whom. The result indexes workloads as the fleet does. Throws FleetTooLargeError. */
@@ -30,6 +36,8 @@ export function reachabilityOf(
 /** What agents and hosts do to the traffic between some workloads, whatever the rules say. */
 export interface AgentFacts {
   readonly alwaysAccept: readonly AlwaysAcceptPort[];
+  /** The fallback ports that are open on the destinations. */
+  readonly fallback: readonly FallbackPort[];
   /** The destinations whose always-accept ports are unknown, and a sentence about them. */
   readonly unknown: readonly string[];
   readonly unknownText: string | undefined;
@@ -52,6 +60,7 @@ export function agentFacts(
   const agents = new Set(called.map((id) => model.hosts.get(id) ?? model.networkOwnerOf(id)));
   return {
     alwaysAccept: alwaysAcceptPorts(model.alwaysAccept, called),
+    fallback: fallbackPorts(openFallbacksOf(configuration)(model), called),
     unknown,
     unknownText: unknown.length === 0 ? undefined : unknownPortsText(unknown),
     hosts: [...model.hosts].filter(([guest]) => ids.has(guest)),

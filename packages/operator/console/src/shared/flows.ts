@@ -33,7 +33,13 @@ export type FlowFilterProblems = Partial<Record<"selector" | "peer" | "port" | "
 
 /** `not allowed` stands for `denied` or `would be denied` while the workload's mode is unknown. */
 export type FlowVerdictText =
-  "allowed" | "always accepted" | "denied" | "would be denied" | "not allowed" | "unknown";
+  | "allowed"
+  | "always accepted"
+  | "fallback"
+  | "denied"
+  | "would be denied"
+  | "not allowed"
+  | "unknown";
 
 /** One row of the flow table. */
 export interface FlowTableRow {

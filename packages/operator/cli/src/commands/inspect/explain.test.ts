@@ -50,7 +50,10 @@ const ENFORCED = create(EstateFileSchema, {
     leased: true,
   })),
   // Without a status, no denial of these two would be certain.
-  alwaysAccept: { "jail-1": "", "cache-1": "" },
+  hostStatuses: ["jail-1", "cache-1"].map((workload) => ({
+    workload,
+    facts: { always_accept: "" },
+  })),
 });
 
 describe("explain --expect-verdict asks both ends", () => {

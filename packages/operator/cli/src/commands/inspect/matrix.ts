@@ -5,6 +5,9 @@ import {
   BY_SERVICE,
   cellPorts,
   count,
+  exemptText,
+  type FallbackPort,
+  fallbackPorts,
   filterableFleet,
   groupingLabel,
   groupingSteps,
@@ -17,12 +20,14 @@ import {
   matrixView,
   needsStatus,
   OWN_HOST_TEXT,
+  openFallbacksOf,
   parseFilter,
   partWordNotes,
   reachabilityOf,
   readFleet,
   readFleetModel,
   serviceOfGroup,
+  unlessDenied,
 } from "@ringwall/client";
 import { Command, InvalidArgumentError } from "commander";
 import { FILTER_HELP } from "../../help/filter-help.ts";
@@ -88,6 +93,10 @@ async function matrix(session: Session, query: MatrixQuery): Promise<void> {
   const hasOutbound = hasOutboundRules(estate.configuration);
   const alwaysSent = (side: MatrixSide) =>
     hasOutbound ? alwaysAcceptPorts(model.alwaysSend, idsOf(side)) : [];
+  const fallback = (side: MatrixSide) =>
+    fallbackPorts(openFallbacksOf(estate.configuration)(model), idsOf(side));
+  const fallbackSent = (side: MatrixSide) =>
+    hasOutbound ? alwaysAcceptPorts(model.fallbackSend, idsOf(side)) : [];
   const facts = agentFacts(
     estate.configuration,
     model,
@@ -100,13 +109,18 @@ async function matrix(session: Session, query: MatrixQuery): Promise<void> {
     callers: view.rows.map((side) => ({
       ...sideJson(side),
       workloads: idsOf(side),
-      ...(hasOutbound && { enforced: enforced(side), alwaysSend: alwaysSent(side) }),
+      ...(hasOutbound && {
+        enforced: enforced(side),
+        alwaysSend: alwaysSent(side),
+        fallbackSend: fallbackSent(side),
+      }),
     })),
     called: view.columns.map((side) => ({
       ...sideJson(side),
       workloads: idsOf(side),
       enforced: enforced(side),
       alwaysAccept: alwaysOpen(side),
+      fallback: fallback(side),
     })),
     cells: view.cells.map((row) => row.map(cellJson)),
     ...(view.outbound && {
@@ -124,7 +138,14 @@ async function matrix(session: Session, query: MatrixQuery): Promise<void> {
     ...(notEnforcing.length > 0 && { notEnforcing }),
   };
   session.out.result(document, () => [
-    ...formatMatrix(session, view, query.by, { enforced, alwaysOpen, alwaysSent, hasOutbound }),
+    ...formatMatrix(session, view, query.by, {
+      enforced,
+      alwaysOpen,
+      alwaysSent,
+      fallback,
+      fallbackSent,
+      hasOutbound,
+    }),
     ...notEnforcingLines(notEnforcing, session.out.paint),
     ...facts.caveatLines.map((line) => session.out.paint.yellow(line)),
     ...(hosts.length === 0 ? [] : [session.out.paint.yellow(OWN_HOST_TEXT)]),
@@ -157,6 +178,8 @@ interface HostFacts {
   readonly enforced: (side: MatrixSide) => number;
   readonly alwaysOpen: (side: MatrixSide) => readonly AlwaysAcceptPort[];
   readonly alwaysSent: (side: MatrixSide) => readonly AlwaysAcceptPort[];
+  readonly fallback: (side: MatrixSide) => readonly FallbackPort[];
+  readonly fallbackSent: (side: MatrixSide) => readonly AlwaysAcceptPort[];
   readonly hasOutbound: boolean;
 }
 
@@ -165,7 +188,7 @@ function formatMatrix(
   { out }: Session,
   view: MatrixView,
   by: string,
-  { enforced, alwaysOpen, alwaysSent, hasOutbound }: HostFacts,
+  { enforced, alwaysOpen, alwaysSent, fallback, fallbackSent, hasOutbound }: HostFacts,
 ): string[] {
   const { rows, columns, cells } = view;
   const { paint } = out;
@@ -183,17 +206,29 @@ function formatMatrix(
       ];
     }),
   );
-  const fromAnyone = columns.flatMap((side) =>
-    alwaysOpen(side).map(
-      ({ target, workloads: { length } }): Line => ({
-        caller: "(anyone)",
-        called: formatGroupName(side, by),
-        pairs: length === side.members.length ? "all" : `${length} of ${side.members.length}`,
-        ports: `${target} (always-accept)`,
-      }),
-    ),
-  );
-  const sent = [...new Set(rows.flatMap(alwaysSent).map(({ target }) => target))];
+  const fromAnyone = columns.flatMap((side) => {
+    const line = (
+      caller: string | undefined,
+      { length }: readonly string[],
+      ports: string,
+    ): Line => ({
+      caller: caller ?? "(anyone)",
+      called: formatGroupName(side, by),
+      pairs: length === side.members.length ? "all" : `${length} of ${side.members.length}`,
+      ports,
+    });
+    return [
+      ...alwaysOpen(side).map(({ target, peer, workloads }) =>
+        line(peer, workloads, `${target} (always-accept)`),
+      ),
+      ...fallback(side).map((port) =>
+        line(undefined, port.workloads, `${port.target} (fallback${unlessDenied(port)})`),
+      ),
+    ];
+  });
+  const [sent = [], byFallback = []] = [alwaysSent, fallbackSent].map((portsOf) => [
+    ...new Set(rows.flatMap(portsOf).map((port) => exemptText(port, "to"))),
+  ]);
   const isOpen = (side: MatrixSide) => enforced(side) < side.members.length;
   const open = columns.filter(isOpen);
   const unfiltered = rows.filter(
@@ -222,6 +257,9 @@ function formatMatrix(
     ...(sent.length === 0
       ? []
       : [paint.yellow(`outbound rules do not filter ${sent.join(", ")} (always-send)`)]),
+    ...(byFallback.length === 0
+      ? []
+      : [paint.yellow(`only admin rules filter outbound ${byFallback.join(", ")} (fallback)`)]),
     ...[...open, ...unfiltered].map((side) => {
       const { length } = side.members;
       const who = `${length - enforced(side)} of ${count(length, "workload")}`;

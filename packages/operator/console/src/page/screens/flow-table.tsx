@@ -16,6 +16,11 @@ const VERDICTS: Readonly<Record<FlowVerdictText, { sign: string; tone: string; m
     tone: "quiet",
     means: "the host lets it pass whatever the rules say",
   },
+  fallback: {
+    sign: "○",
+    tone: "quiet",
+    means: "no rule allows it, but the host leaves the port open until a rule lists or denies it",
+  },
   denied: { sign: "■", tone: "bad", means: "the rules deny it, and the workload is enforced" },
   "would be denied": { sign: "▲", tone: "warn", means: "the rules deny it, but are not enforced" },
   "not allowed": { sign: "▲", tone: "warn", means: "the rules deny it; the mode is unknown" },

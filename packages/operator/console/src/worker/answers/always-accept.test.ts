@@ -32,7 +32,8 @@ function fleet() {
   report("tcp/22,udp/68");
   const ask = (to: string, target: string) =>
     connectionAnswer(fleetView, { from: "192.0.2.1", to, target })?.groups[0]?.example;
-  const note = (id: string) => reachNote(fleetView.model, { id, mode: "enforced" });
+  const note = (id: string) =>
+    reachNote(fleetView.estate.configuration, fleetView.model, { id, mode: "enforced" });
   return { fleetView, report, ask, note };
 }
 

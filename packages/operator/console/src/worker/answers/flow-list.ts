@@ -43,6 +43,7 @@ const CSV_HEADER = [
 const VERDICTS: Readonly<Record<string, FlowVerdictText>> = {
   ALLOWED: "allowed",
   ALWAYS_ACCEPTED: "always accepted",
+  FALLBACK: "fallback",
 };
 const UNKNOWN_NOTES = { inbound: "no interface recorded", outbound: "no name recorded" };
 const NOTES: Readonly<Record<string, string>> = {

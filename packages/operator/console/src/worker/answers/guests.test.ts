@@ -59,7 +59,11 @@ function fleet(podStatus: Status = {}) {
   return {
     fleetView,
     verdict,
-    note: () => reachNote(fleetView.model, { id: "shop_web", mode: "enforced" }),
+    note: () =>
+      reachNote(fleetView.estate.configuration, fleetView.model, {
+        id: "shop_web",
+        mode: "enforced",
+      }),
   };
 }
 

@@ -7,6 +7,7 @@ import {
   BY_SERVICE,
   cellPorts,
   count,
+  exemptText,
   filterWorkloads,
   groupingKeys,
   groupingLabel,
@@ -17,6 +18,8 @@ import {
   OWN_HOST_TEXT,
   serviceOfGroup,
   splitDivider,
+  toEveryone,
+  unlessDenied,
 } from "@ringwall/client";
 import type { Cell, CellAnswer, CellRule, MatrixAnswer, MatrixGroup } from "../../shared/matrix.ts";
 import { type MatrixParams, matrixKey, type Queries } from "../../shared/queries.ts";
@@ -169,13 +172,18 @@ function agentNotes(
     rows.flatMap(idsOf),
     columns.flatMap(idsOf),
   );
-  const open = facts.alwaysAccept.map(({ target, workloads }) => {
-    const where = workloads.length === 1 ? workloads[0] : count(workloads.length, "workload");
-    return `${target} on ${where}`;
-  });
+  const on = ({ workloads }: { readonly workloads: readonly string[] }) =>
+    `on ${workloads.length === 1 ? workloads[0] : count(workloads.length, "workload")}`;
+  const open = facts.alwaysAccept.map((port) => `${exemptText(port, "from")} ${on(port)}`);
+  const fallback = facts.fallback.map((port) => `${port.target} ${on(port)}${unlessDenied(port)}`);
   return [
     ...facts.caveatLines.map((line) => `${line.charAt(0).toUpperCase()}${line.slice(1)}.`),
-    ...(open.length === 0 ? [] : [`Open to everyone (always-accept): ${open.join(", ")}.`]),
+    ...(open.length === 0
+      ? []
+      : [`Open${toEveryone(facts.alwaysAccept)} (always-accept): ${open.join(", ")}.`]),
+    ...(fallback.length === 0
+      ? []
+      : [`Open until a rule lists it (fallback): ${fallback.join("; ")}.`]),
     ...(facts.hosts.length > 0 ? [`Whatever the rules say, ${OWN_HOST_TEXT}.`] : []),
     ...(facts.unknownText === undefined ? [] : [`The ${facts.unknownText}.`]),
   ];

@@ -61,7 +61,7 @@ export async function workloadAnswer(
     labels: view?.labels ?? [],
     modeSource: view?.modeSource ?? "",
     keptThough: view?.keptThough ?? "",
-    reachNote: reachNote(fleetView.model, member),
+    reachNote: reachNote(estate.configuration, fleetView.model, member),
     hostNote: hostNote(estate.configuration, fleetView.model, id),
     sendNote: sendNote(fleetView.model, member),
     isQuarantined: findQuarantines(estate.configuration).some(({ workload }) => workload === id),

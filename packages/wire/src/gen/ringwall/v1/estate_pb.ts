@@ -19,7 +19,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file ringwall/v1/estate.proto.
  */
 export const file_ringwall_v1_estate: GenFile = /*@__PURE__*/
-  fileDesc("ChhyaW5nd2FsbC92MS9lc3RhdGUucHJvdG8SC3Jpbmd3YWxsLnYxIssECgpFc3RhdGVGaWxlEhQKDHRpbWVfdW5peF9tcxgBIAEoBBITCgtlbnZpcm9ubWVudBgCIAEoCRIoCgRoZWFkGAMgASgLMhoucmluZ3dhbGwudjEuQ29tbWl0U3VtbWFyeRIuCgl3b3JrbG9hZHMYBCADKAsyGy5yaW5nd2FsbC52MS5Xb3JrbG9hZFJlY29yZBIqCgVmaWxlcxgFIAMoCzIbLnJpbmd3YWxsLnYxLkVzdGF0ZVRyZWVGaWxlEg4KBmxlZGdlchgGIAEoDBJACg1hbHdheXNfYWNjZXB0GAcgAygLMikucmluZ3dhbGwudjEuRXN0YXRlRmlsZS5BbHdheXNBY2NlcHRFbnRyeRI7ChBjbHVzdGVyX3BvbGljaWVzGAggASgLMiEucmluZ3dhbGwudjEuQ2x1c3RlclBvbGljeVJlY29yZHMSMwoOZ3Vlc3Rfc3RhdHVzZXMYCSADKAsyGy5yaW5nd2FsbC52MS5Xb3JrbG9hZFN0YXR1cxIqCgdjb21taXRzGAogAygLMhkucmluZ3dhbGwudjEuRXN0YXRlQ29tbWl0EhAKCGNvbnRlbnRzGAsgAygMEioKBm93bmVycxgMIAMoCzIaLnJpbmd3YWxsLnYxLkRvY3VtZW50T3duZXISEAoIZ3VhcmRfbXMYDSABKAQSFwoPZ3VhcmRfaXNfc3RyaWN0GA4gASgIGjMKEUFsd2F5c0FjY2VwdEVudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEijwEKDEVzdGF0ZUNvbW1pdBIrCgdzdW1tYXJ5GAEgASgLMhoucmluZ3dhbGwudjEuQ29tbWl0U3VtbWFyeRIpCgtkaWZmZXJlbmNlcxgCIAMoCzIULnJpbmd3YWxsLnYxLkZpbGVQdXQSJwoHYXBwbGllcxgDIAMoCzIWLnJpbmd3YWxsLnYxLlJlcG9BcHBseSJPCg5Fc3RhdGVUcmVlRmlsZRIhCgVsYXllchgBIAEoDjISLnJpbmd3YWxsLnYxLkxheWVyEgwKBHBhdGgYAiABKAkSDAoEZGF0YRgDIAEoDGIGcHJvdG8z", [file_ringwall_v1_config, file_ringwall_v1_registry, file_ringwall_v1_status]);
+  fileDesc("ChhyaW5nd2FsbC92MS9lc3RhdGUucHJvdG8SC3Jpbmd3YWxsLnYxIv8ECgpFc3RhdGVGaWxlEhQKDHRpbWVfdW5peF9tcxgBIAEoBBITCgtlbnZpcm9ubWVudBgCIAEoCRIoCgRoZWFkGAMgASgLMhoucmluZ3dhbGwudjEuQ29tbWl0U3VtbWFyeRIuCgl3b3JrbG9hZHMYBCADKAsyGy5yaW5nd2FsbC52MS5Xb3JrbG9hZFJlY29yZBIqCgVmaWxlcxgFIAMoCzIbLnJpbmd3YWxsLnYxLkVzdGF0ZVRyZWVGaWxlEg4KBmxlZGdlchgGIAEoDBJACg1hbHdheXNfYWNjZXB0GAcgAygLMikucmluZ3dhbGwudjEuRXN0YXRlRmlsZS5BbHdheXNBY2NlcHRFbnRyeRI7ChBjbHVzdGVyX3BvbGljaWVzGAggASgLMiEucmluZ3dhbGwudjEuQ2x1c3RlclBvbGljeVJlY29yZHMSMwoOZ3Vlc3Rfc3RhdHVzZXMYCSADKAsyGy5yaW5nd2FsbC52MS5Xb3JrbG9hZFN0YXR1cxIqCgdjb21taXRzGAogAygLMhkucmluZ3dhbGwudjEuRXN0YXRlQ29tbWl0EhAKCGNvbnRlbnRzGAsgAygMEioKBm93bmVycxgMIAMoCzIaLnJpbmd3YWxsLnYxLkRvY3VtZW50T3duZXISEAoIZ3VhcmRfbXMYDSABKAQSFwoPZ3VhcmRfaXNfc3RyaWN0GA4gASgIEjIKDWhvc3Rfc3RhdHVzZXMYDyADKAsyGy5yaW5nd2FsbC52MS5Xb3JrbG9hZFN0YXR1cxozChFBbHdheXNBY2NlcHRFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIo8BCgxFc3RhdGVDb21taXQSKwoHc3VtbWFyeRgBIAEoCzIaLnJpbmd3YWxsLnYxLkNvbW1pdFN1bW1hcnkSKQoLZGlmZmVyZW5jZXMYAiADKAsyFC5yaW5nd2FsbC52MS5GaWxlUHV0EicKB2FwcGxpZXMYAyADKAsyFi5yaW5nd2FsbC52MS5SZXBvQXBwbHkiTwoORXN0YXRlVHJlZUZpbGUSIQoFbGF5ZXIYASABKA4yEi5yaW5nd2FsbC52MS5MYXllchIMCgRwYXRoGAIgASgJEgwKBGRhdGEYAyABKAxiBnByb3RvMw", [file_ringwall_v1_config, file_ringwall_v1_registry, file_ringwall_v1_status]);
 
 /**
  * Workloads and the live tree at one moment, written as JSON.
@@ -70,7 +70,7 @@ export type EstateFile = Message<"ringwall.v1.EstateFile"> & {
   ledger: Uint8Array;
 
   /**
-   * Always-accept ports as agents report them ("tcp/22,udp/68"), by workload id. Absent: not reported.
+   * Always-accept ports ("tcp/22,udp/68") by workload id. Only in files without `host_statuses`.
    *
    * @generated from field: map<string, string> always_accept = 7;
    */
@@ -124,6 +124,13 @@ export type EstateFile = Message<"ringwall.v1.EstateFile"> & {
    * @generated from field: bool guard_is_strict = 14;
    */
   guardIsStrict: boolean;
+
+  /**
+   * The hosts that have reported what they pass without a rule, each with only those facts.
+   *
+   * @generated from field: repeated ringwall.v1.WorkloadStatus host_statuses = 15;
+   */
+  hostStatuses: WorkloadStatus[];
 };
 
 /**

@@ -1,9 +1,4 @@
-import {
-  type AlwaysAccept,
-  type BackendDeps,
-  parseAlwaysAccept,
-  parseAlwaysSend,
-} from "@ringwall/agent";
+import { type AgentLog, type BackendDeps, HostExemptions, parseResolvers } from "@ringwall/agent";
 import { AgentError } from "@ringwall/basics";
 import { usableAddresses } from "@ringwall/endpointmeta";
 import type { AgentOptions } from "./options.ts";
@@ -31,6 +26,10 @@ export async function readBackendOptions(
       | "isNode"
       | "warn"
       | "names"
+      | "alwaysAccept"
+      | "alwaysSend"
+      | "fallback"
+      | "fallbackSend"
     >
   >
 > {
@@ -50,15 +49,25 @@ export async function readBackendOptions(
   return {
     addresses: usableAddresses(values.addresses.split(",").map((each) => each.trim())),
     hostsFile,
-    alwaysAccept: await readAlwaysAccept(values),
-    alwaysSend: parseAlwaysSend(await readListOption(values.alwaysSend)),
     nft,
     logPerSecond,
     cutEstablished: cutEstablished === "yes",
   };
 }
 
-/** Returns the ports of `--always-accept`. */
-export async function readAlwaysAccept(values: AgentOptions): Promise<readonly AlwaysAccept[]> {
-  return parseAlwaysAccept(await readListOption(values.alwaysAccept));
+/** Reads the options for the traffic that needs no rule. Throws AgentError `option-invalid`. */
+export async function loadExemptions(
+  values: AgentOptions,
+  isInPod: boolean,
+  log: AgentLog,
+): Promise<HostExemptions> {
+  return HostExemptions.load({
+    alwaysAccept: await readListOption(values.alwaysAccept),
+    alwaysSend: await readListOption(values.alwaysSend),
+    fallbackPorts: await readListOption(values.fallbackPorts),
+    resolvers: parseResolvers(values.dnsResolvers).addresses,
+    stateDir: values.backend === "nftables" ? values.stateDir : undefined,
+    isInPod,
+    log,
+  });
 }

@@ -8,11 +8,12 @@ import {
   createBackend,
   createFlowSource,
   createGuestFlowSource,
+  type EnforcementBackend,
   FileStore,
   FleetNetworkFile,
   findExemptCalls,
-  formatAlwaysAccept,
   GuestFileStore,
+  type HostExemptions,
   type HostedGuests,
   MemoryGuestBackend,
   nftChecker,
@@ -26,6 +27,7 @@ import {
   notEnforcingCause,
   ProblemKind,
   type ReportedFacts,
+  RuleDirection,
 } from "@ringwall/wire";
 import { readBackendOptions } from "./backend-options.ts";
 import type { ContainerHost } from "./container-host.ts";
@@ -46,6 +48,7 @@ export interface BootDeps extends Pick<BackendDeps, "ownHostCalls"> {
     | { readonly host: ContainerHost; readonly startGuests: () => Promise<Guests> }
     | undefined;
   readonly names: NameLearner | undefined;
+  readonly exemptions: HostExemptions;
   readonly nats: NatsExemption;
   readonly inventory: InventoryReporter;
   readonly log: Telemetry["log"];
@@ -61,10 +64,14 @@ export async function bootAgents(
   workloads: readonly WorkloadConfig[],
   deps: BootDeps,
 ): Promise<void> {
-  const { own, containers, names, nats, runtime, log } = deps;
+  const { own, containers, exemptions, names, nats, runtime, log } = deps;
   let { guests } = deps;
+  await nats.useResolvers(exemptions.resolvers);
+  const { alwaysAccept, seenResolvers } = exemptions;
   const parts = {
     ...(await readBackendOptions(own, workloads)),
+    ...exemptions.current,
+    alwaysAccept,
     checker: nftChecker(own.nft),
     agent: nats.traffic,
     warn: (message: string) => log.warn({}, message),
@@ -75,13 +82,11 @@ export async function bootAgents(
     isNode: deps.isNode,
     names,
   };
-  const { alwaysAccept, alwaysSend } = parts;
   const facts: ReportedFacts = {
     kernel: release(),
     ...(workloads.every(({ isExample }) => isExample) && { example: "yes" }),
     quarantine: "isolates",
-    always_accept: formatAlwaysAccept(alwaysAccept),
-    always_send: formatAlwaysAccept(alwaysSend),
+    ...exemptions.facts,
     get always_send_agent() {
       return nats.fact;
     },
@@ -94,8 +99,12 @@ export async function bootAgents(
   containers?.host.addFactsTo(facts, sendFacts);
   const flowOptions = {
     alwaysAccept,
-    alwaysSend,
-    agent: parts.agent,
+    alwaysSend: exemptions.listedSend,
+    resolvers: seenResolvers && (() => seenResolvers),
+    fallbackOf: (direction: RuleDirection) =>
+      exemptions.current[direction === RuleDirection.INBOUND ? "fallback" : "fallbackSend"],
+    // The table's rules must not depend on the resolvers.
+    agent: { uid: parts.agent.uid, ports: parts.agent.ports },
     hasGuests: parts.hasGuests,
     isNode: parts.isNode,
     exemptCalls: () => findExemptCalls(guests?.enforcer.table),
@@ -105,6 +114,7 @@ export async function bootAgents(
   };
   logIfNotEnforcing(deps, notEnforcingCause({ ...facts, backend: own.backend }));
   const pace = own.flowIntervalMs === 0 ? {} : { readMs: own.flowIntervalMs };
+  const backends: EnforcementBackend[] = [];
   await Promise.all(
     workloads.map(async (config) => {
       const { workload, stateDir, hasMemoryGuests, sampleFlows } = config;
@@ -159,9 +169,17 @@ export async function bootAgents(
         await backend.validatorVersion?.();
       }
       await nats.attach(backend);
+      backends.push(backend);
       await deps.inventory.add(config);
     }),
   );
+  exemptions.follow(async () => {
+    await nats.useResolvers(exemptions.resolvers);
+    for (const backend of backends) await backend.exempt?.(exemptions.current);
+    Object.assign(facts, exemptions.facts);
+    log.info(exemptions.facts, "the traffic that needs no rule has changed");
+    sendFacts();
+  });
 }
 
 /** Reports the guests' inventories, and the problems with their routes. */

@@ -16,16 +16,17 @@ export class NatsExemption {
   readonly #ports = new Set<number>();
   readonly #backends: EnforcementBackend[] = [];
   readonly #log: BusLog;
+  #resolvers: readonly string[] = [];
 
   constructor(log: BusLog) {
     this.#log = log;
   }
 
   get traffic(): AgentTraffic {
-    return { uid: this.#uid, ports: [...this.#ports] };
+    return { uid: this.#uid, ports: [...this.#ports], resolvers: this.#resolvers };
   }
 
-  /** The exempt traffic as the status shows it, such as `tcp/4222,udp/53,tcp/53`. */
+  /** The exempt traffic as the status shows it, such as `tcp/4222,udp/53@10.0.0.53/32`. */
   get fact(): string {
     return formatAlwaysAccept(agentExemptions(this.traffic));
   }
@@ -44,6 +45,13 @@ export class NatsExemption {
     const known = this.#ports.size;
     for (const port of serverPorts(urls)) this.#ports.add(port);
     if (this.#ports.size === known) return;
+    await Promise.all(this.#backends.map((backend) => this.#apply(backend)));
+  }
+
+  /** Exempts the agent's lookups at these resolvers instead of the former ones. */
+  async useResolvers(resolvers: readonly string[]): Promise<void> {
+    if (resolvers.join() === this.#resolvers.join()) return;
+    this.#resolvers = resolvers;
     await Promise.all(this.#backends.map((backend) => this.#apply(backend)));
   }
 

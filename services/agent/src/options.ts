@@ -25,10 +25,14 @@ export const AGENT_OPTIONS = ownOptions("RINGWALL_", {
     "",
     "hosts file to keep the names of those services in, where the unit ringwall-hosts does not run",
   ),
-  alwaysAccept: text("", "ports and protocols that stay open: tcp/22,vrrp,… or a file"),
+  fallbackPorts: text(
+    "ssh",
+    "ports that stay open until a rule lists or denies them: ssh,tcp/10250,… or a file; ssh follows sshd, none opens nothing",
+  ),
+  alwaysAccept: text("", "what no rule can deny: vrrp,tcp/22@10.0.0.0/24,… or a file"),
   alwaysSend: text(
     "",
-    "what outbound rules never deny, besides DNS and NATS: udp/123,… or a file; no-dns removes DNS",
+    "what outbound rules never deny, besides NATS and DNS to the resolvers: udp/123@10.0.0.1,… or a file; no-dns removes DNS",
   ),
   connections: count(
     1,

@@ -5,6 +5,7 @@ import {
   AgentRuntime,
   type AgentRuntimeOptions,
   containerListPath,
+  type HostExemptions,
   inspectNodeNetwork,
   lockRuleset,
   lockStateDirectory,
@@ -25,7 +26,7 @@ import {
   sourceDropKindName,
   withContainerSubnets,
 } from "@ringwall/wire";
-import { readAlwaysAccept } from "./backend-options.ts";
+import { loadExemptions } from "./backend-options.ts";
 import { bootAgents } from "./boot-agents.ts";
 import {
   areRulesLoaded,
@@ -55,7 +56,7 @@ import { watchHost } from "./watch-host.ts";
 import { createOwnAddressReader, readWorkloads } from "./workloads.ts";
 
 /**
- * Polling interval for the annotations file, a node's network, and addresses in case their events are
+ * Polling interval for the annotations file, a node's network, sshd's ports, and addresses in case their events are
  * unavailable.
  */
 const INVENTORY_MS = 10_000;
@@ -76,6 +77,7 @@ export class AgentProcess {
   #subnets: EngineSubnets | undefined;
   #guestBackend: NftablesGuestBackend | undefined;
   #domainNames: DomainNames | undefined;
+  #exemptions: HostExemptions | undefined;
   #bootGate: ReturnType<typeof runBootGate> | undefined;
   readonly #inventory: InventoryReporter;
   readonly #connections: Connections;
@@ -154,6 +156,7 @@ export class AgentProcess {
     for (const watcher of this.#nodeWatchers) watcher.stop();
     this.#inventory.stop();
     await this.#bootGate?.stopped;
+    await this.#exemptions?.stop();
     await this.#containers?.stop();
     await this.#subnets?.stop();
     await this.#runtime.stop(existsSync(SHUTDOWN_FILE));
@@ -181,6 +184,9 @@ export class AgentProcess {
     await Promise.all(locks);
     this.#bootId = await readBootId();
     await this.#startBootGate(gateSettings, workloads[0]?.workload ?? "");
+    const isInPod = processEnvironment.RINGWALL_POD_NAMESPACE !== undefined;
+    const exemptions = await loadExemptions(own, isInPod, this.#observers.log);
+    this.#exemptions = exemptions;
     if (dnsOptions !== undefined) {
       // Taking the lock has reported a directory that cannot be used.
       const directory = await networkDirectoryOf(processEnvironment).catch(() => undefined);
@@ -198,7 +204,8 @@ export class AgentProcess {
         clock: systemClock,
       });
       await this.#followSubnets(guestOptions.routedPool);
-      if (guestOptions.source.kind !== "containers") await this.#startGuests(guestOptions);
+      if (guestOptions.source.kind !== "containers")
+        await this.#startGuests(guestOptions, exemptions);
     }
     for (const config of own.backend === "nftables" ? workloads : []) {
       await restoreBootScript(config, own.nft, this.#observers.log);
@@ -214,8 +221,9 @@ export class AgentProcess {
       containers: this.#containers &&
         guestOptions && {
           host: this.#containers,
-          startGuests: () => this.#startGuests(guestOptions),
+          startGuests: () => this.#startGuests(guestOptions, exemptions),
         },
+      exemptions,
       nats: this.#nats,
       inventory: this.#inventory,
       log: this.#telemetry.log,
@@ -244,6 +252,7 @@ export class AgentProcess {
     const hasNetwork = isNode && own.backend === "nftables";
     if (hasNetwork) await this.#inspectNetwork();
     const poll = () => {
+      exemptions.refresh();
       if (this.#connections.isOpen) checkHost();
       if (hasNetwork) void this.#inspectNetwork();
     };
@@ -369,13 +378,15 @@ export class AgentProcess {
     }
   }
 
-  async #startGuests(options: GuestOptions): Promise<Guests> {
+  async #startGuests(options: GuestOptions, exemptions: HostExemptions): Promise<Guests> {
     const { stateDir, nft, logPerSecond } = this.#options.own;
     const backend = new NftablesGuestBackend({
       directory: stateDir,
       nft: [nft],
       logPerSecond,
-      alwaysAccept: await readAlwaysAccept(this.#options.own),
+      get alwaysAccept() {
+        return exemptions.rescuePorts;
+      },
       anySource: options.anySource,
       routedPool: options.routedPool,
       names: this.#domainNames?.learner,

@@ -11,6 +11,7 @@ import {
   TIERS,
 } from "./authored.ts";
 import { membersOf } from "./containers.ts";
+import { type Exemptions, exempts, listsPort } from "./exemptions.ts";
 import { byBytes, selects } from "./inventory.ts";
 import { domainCovers, interfaceCovers } from "./names.ts";
 import { nameOf, nameOfNumber, portsOf, typesOf } from "./protocols.ts";
@@ -35,21 +36,29 @@ export interface EndVerdict {
   readonly allowed: boolean;
   /** Id of the deciding rule without its protocol suffix, or undefined for the default. */
   readonly rule: string | undefined;
+  /** Set if an exemption of the host allows the packet. A fallback is named only if the rules would deny it. */
+  readonly exemption?: "absolute" | "fallback";
 }
 
 const TIES = ["deny", "pass", "allow"];
 
 /**
  * The reference evaluator. It decides one packet at a time from the authored documents, without
- * rendering them, and shares no rule code with the product. It knows no host exemptions such as
- * `always_accept`.
+ * rendering them, and shares no rule code with the product.
  */
 export class PacketOracle {
   readonly #configuration: Configuration;
   readonly #members: readonly Member[];
   readonly #rulesets;
 
-  constructor(configuration: Configuration, workloads: Iterable<WorkloadSpec>) {
+  readonly #exemptionsOf: (id: string) => Exemptions | undefined;
+
+  constructor(
+    configuration: Configuration,
+    workloads: Iterable<WorkloadSpec>,
+    exemptionsOf: (id: string) => Exemptions | undefined = () => undefined,
+  ) {
+    this.#exemptionsOf = exemptionsOf;
     this.#configuration = configuration;
     this.#members = membersOf(configuration, workloads);
     this.#rulesets = configuration.rulesets
@@ -69,8 +78,40 @@ export class PacketOracle {
     return !drops(sender, "outbound") && !drops(receiver, "inbound");
   }
 
-  /** Evaluates the rules of the workload that sends or receives a packet. */
+  /** Evaluates the rules and the exemptions of the workload that sends or receives a packet. */
   decide(id: string, direction: Direction, packet: Packet): EndVerdict {
+    const { labels, workload } = this.#member(id);
+    const host = (workload.host === undefined && this.#exemptionsOf(id)) || {};
+    const isInbound = direction === "inbound";
+    const { protocol, port } = packet;
+    const isIn = (entries: readonly string[] | undefined) =>
+      exempts(entries, protocol, port, isInbound ? packet.source : packet.destination);
+    if (isIn(isInbound ? host.alwaysAccept : host.alwaysSend))
+      return { allowed: true, rule: undefined, exemption: "absolute" };
+    const verdict = this.#decideByRules(id, direction, packet);
+    if (verdict.allowed || !isIn(isInbound ? host.fallback : host.fallbackSend)) return verdict;
+    const rules = this.#rulesets
+      .filter(({ ruleset }) => selects(ruleset.scope, labels))
+      .flatMap((each) => each.rules)
+      .filter((rule) => rule.direction === direction);
+    const deciding = rules.filter((rule) => rule.id === verdict.rule);
+    const byFallback: EndVerdict = { allowed: true, rule: undefined, exemption: "fallback" };
+    if (!isInbound) return deciding.some(({ tier }) => tier === "admin") ? verdict : byFallback;
+    const isListed = rules.some(
+      ({ action, entries }) =>
+        action === "allow" && entries.some((entry) => listsPort(entry, protocol, port)),
+    );
+    if (isListed || deciding.length > 0) return verdict;
+    if (verdict.rule === undefined) return byFallback;
+    // `closed-in` is no deny that anybody wrote, but it hides those of the later tiers.
+    const hidden = rules.find(
+      (rule) =>
+        rule.action === "deny" && rule.tier !== "admin" && this.#matches(rule, packet, workload),
+    );
+    return hidden === undefined ? byFallback : verdict;
+  }
+
+  #decideByRules(id: string, direction: Direction, packet: Packet): EndVerdict {
     const { labels, workload } = this.#member(id);
     const arrival = workload.host === undefined ? packet.interface : undefined;
     const own = this.#rulesets.filter(({ ruleset }) => selects(ruleset.scope, labels));

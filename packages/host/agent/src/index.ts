@@ -112,6 +112,7 @@ export {
 } from "./endpoint/drain-files.ts";
 export { readServedServices, ServedServicesFile } from "./endpoint/served-services.ts";
 export { ServiceChecks } from "./endpoint/service-checks.ts";
+export { HostExemptions } from "./exemptions/host-exemptions.ts";
 export { type FleetWorkload, parseFleetFile } from "./fleet-file.ts";
 export { type ContainerPlan, type LocalGuest, NRI_SOCKET } from "./guests/bindings.ts";
 export { TableEnforcer } from "./guests/enforcer.ts";

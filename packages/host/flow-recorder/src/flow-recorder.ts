@@ -1,7 +1,7 @@
 import { messageOf } from "@ringwall/basics";
 import type { AlwaysAccept } from "@ringwall/nftables";
 import { ownRoutes } from "@ringwall/rendered";
-import { FlowGapKind, type FlowPage, RuleDirection } from "@ringwall/wire";
+import { FlowGapKind, type FlowPage, type ProtocolPorts, RuleDirection } from "@ringwall/wire";
 import { evaluateFlows } from "./evaluate-flows.ts";
 import type { FleetNetworkFile } from "./fleet-network-file.ts";
 import { type DirectionSource, FlowCollector } from "./flow-collector.ts";
@@ -26,6 +26,8 @@ export interface FlowSource extends DirectionSource {
   /** The kernel's boot id. A reboot loses everything that the kernel has recorded. */
   readonly boot: string;
   readonly alwaysAccept: readonly AlwaysAccept[];
+  /** Returns the host's current fallback of one direction. Default: none. */
+  readonly fallbackOf?: ((direction: RuleDirection) => readonly ProtocolPorts[]) | undefined;
   /** The prefixes that all of the host's flow tables were given. */
   readonly fleet?: FleetNetworkFile | undefined;
   /** Interval between readings. Default: one minute, or up to two if readings are slow. */
@@ -196,8 +198,15 @@ export class FlowRecorder {
     const { policy, source } = this.#deps;
     const record = policy();
     if (record === undefined) return encodePageParts(report, id);
-    const evaluate = (keys: readonly FlowKey[]) =>
-      evaluateFlows(record.policy, source?.alwaysAccept ?? [], keys);
+    const evaluate = (
+      keys: readonly FlowKey[],
+      direction: RuleDirection = RuleDirection.INBOUND,
+    ) => {
+      // Traffic that is always sent is not recorded, so no such exemption applies.
+      const exempt = (direction === RuleDirection.INBOUND && source?.alwaysAccept) || [];
+      const fallback = source?.fallbackOf?.(direction);
+      return evaluateFlows(record.policy, exempt, keys, direction, "host", fallback);
+    };
     const redirects = this.#inbound?.redirects;
     const isCovered = redirects !== undefined && report.inbound.fromS >= redirects.fromS;
     const inbound = isCovered
@@ -206,8 +215,7 @@ export class FlowRecorder {
     return encodePageParts({ ...report, inbound }, id, {
       record,
       inbound: evaluate(keysOf(inbound)),
-      // Traffic that is always sent is not recorded, so no exemption applies.
-      outbound: evaluateFlows(record.policy, [], keysOf(report.outbound), RuleDirection.OUTBOUND),
+      outbound: evaluate(keysOf(report.outbound), RuleDirection.OUTBOUND),
     });
   }
 

@@ -12,6 +12,7 @@ export interface FlowSourceOptions extends OutboundFlowTableOptions {
   /** The workload's state directory. */
   readonly stateDir: string;
   readonly alwaysAccept: readonly AlwaysAccept[];
+  readonly fallbackOf?: FlowSource["fallbackOf"];
 }
 
 /**
@@ -31,6 +32,7 @@ export async function createFlowSource(options: FlowSourceOptions): Promise<Flow
     outbound,
     boot: await bootId(),
     alwaysAccept,
+    fallbackOf: options.fallbackOf,
     fleet: options.fleet,
   };
 }

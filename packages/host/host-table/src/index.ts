@@ -44,7 +44,8 @@ export type { ResetterOptions } from "./resets/connection-resetter.ts";
 export { RESET_KINDS } from "./resets/reset-table.ts";
 export { followedRoutes, RouteResetter } from "./resets/route-resetter.ts";
 export { type AlwaysAccept, type CompileOptions, compileNftables } from "./table/compile.ts";
-export { logRules, modeRule, NFPROTO } from "./table/denial-rules.ts";
+export type { Exemptions } from "./table/compile-options.ts";
+export { logRules, modeRule } from "./table/denial-rules.ts";
 export { LOAD_GUARD_SETS, loadGuardRules } from "./table/load-guard.ts";
 export {
   describeExcess,
@@ -64,4 +65,4 @@ export { type PolicyRule, policyRules } from "./table/policy-rules.ts";
 export { compileRoute, type OwnHost, REJECTIONS, type RouteChains } from "./table/route-chains.ts";
 export { clusterPortsOf, type RouteShare, routeShares } from "./table/route-shares.ts";
 export { SET_KINDS, tieredPath } from "./table/rule-chains.ts";
-export { MODE_COMMENTS, OUTBOUND_MODE_COMMENTS, TABLE } from "./table/ruleset.ts";
+export { MODE_COMMENTS, NFPROTO, OUTBOUND_MODE_COMMENTS, TABLE } from "./table/ruleset.ts";

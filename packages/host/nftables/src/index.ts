@@ -16,9 +16,17 @@ export { ADDRESSED_CHAIN, ADDRESSED_NAT_CHAIN, LABEL_BEFORE_NAT } from "./rules/
 export {
   type AlwaysAccept,
   DNS,
+  dnsTo,
+  entryMatches,
+  exemptionMatches,
+  exemptsDns,
+  type FallbackPorts,
   formatAlwaysAccept,
+  type PeerEnd,
   parseAlwaysAccept,
   parseAlwaysSend,
+  parseFallbackPorts,
+  sentMatches,
   trafficOf,
 } from "./rules/always-accept.ts";
 export {
@@ -33,7 +41,6 @@ export {
   dialledAlwaysAcceptRules,
   ESSENTIAL_OUTBOUND,
   ESSENTIAL_TRAFFIC,
-  exemptionMatches,
   NEIGHBOUR_DISCOVERY,
   outboundBaselineRules,
 } from "./rules/baseline.ts";

@@ -19,6 +19,16 @@ export class LinkResolvers {
   #version = "";
   #retryAtMs = Number.POSITIVE_INFINITY;
   #isAsking = false;
+  readonly #answered: () => void;
+
+  constructor(answered: () => void = () => undefined) {
+    this.#answered = answered;
+  }
+
+  /** True while `servers` may be outdated. */
+  get isAsking(): boolean {
+    return this.#isAsking;
+  }
 
   /** Asks again in the background if anything has changed. It costs little to call this often. */
   refresh(): void {
@@ -43,6 +53,7 @@ export class LinkResolvers {
     this.#retryAtMs = ok ? Number.POSITIVE_INFINITY : performance.now() + RETRY_MS;
     this.problem = ok ? "" : `\`resolvectl dns\` failed: ${errorText.trim().split("\n")[0]}`;
     if (ok) this.servers = output.replace(/^(Global|Link \d+ \(.*\)):/gm, "").match(/\S+/g) ?? [];
+    this.#answered();
   }
 }
 

@@ -5,8 +5,12 @@ import { formatIp, isMappedIpv4, parseIp } from "@ringwall/addresses";
 import { AgentError } from "@ringwall/basics";
 import { MAX_RESOLVERS } from "@ringwall/domain-names";
 
-/** The second file has systemd-resolved's upstreams. Its NSS clients send no packets to its stub. */
-const SYSTEM_FILES = ["/etc/resolv.conf", "/run/systemd/resolve/resolv.conf"];
+export const RESOLV_CONF = "/etc/resolv.conf";
+
+/** Has systemd-resolved's upstreams. Its NSS clients send no packets to its stub. */
+export const RESOLVED_CONF = "/run/systemd/resolve/resolv.conf";
+
+const SYSTEM_FILES = [RESOLV_CONF, RESOLVED_CONF];
 
 /** The value of `--dns-resolvers`. */
 export interface ResolverSources {
@@ -43,21 +47,22 @@ export function createResolverReader(
 ): () => string[] {
   let previous: readonly string[] = [];
   return () => {
-    // A link's server can have a port, a zone and a name, as in `[fe80::1]:53%3#dns.example`.
-    const ofLinks = (links?.servers ?? []).map((word) =>
-      word.replace(/[%#].*|^\[|\].*|(?<=\.\d+):\d+/g, ""),
-    );
-    const found = [
-      ...files.flatMap(readNameservers),
-      ...ofLinks.flatMap((word) => readAddress(word) ?? []),
-    ];
+    const found = [...files.flatMap(readNameservers), ...linkAddresses(links?.servers ?? [])];
     const all = new Set([...addresses, ...found, ...previous]);
     previous = found;
     return [...all].slice(0, MAX_RESOLVERS).sort();
   };
 }
 
-function readNameservers(file: string): string[] {
+/** Returns the addresses in the words of `resolvectl`, such as `[fe80::1]:53%3#dns.example`. */
+export function linkAddresses(words: readonly string[]): string[] {
+  return words.flatMap(
+    (word) => readAddress(word.replace(/[%#].*|^\[|\].*|(?<=\.\d+):\d+/g, "")) ?? [],
+  );
+}
+
+/** Returns the addresses in a file of the format of resolv.conf. */
+export function readNameservers(file: string): string[] {
   try {
     const lines = readFileSync(file, "utf8").matchAll(/^nameserver[ \t]+([^\s#;]+)/gm);
     return [...lines].flatMap(([, address = ""]) => readAddress(address.replace(/%.*/, "")) ?? []);

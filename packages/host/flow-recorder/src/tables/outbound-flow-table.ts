@@ -7,20 +7,32 @@ import {
   agentTrafficMatches,
   DNS,
   ESSENTIAL_OUTBOUND,
-  exemptionMatches,
   L4,
+  type LiveTable,
+  sentMatches,
 } from "@ringwall/nftables";
 import { FlowVerdict, RuleDirection, WorkloadPolicySchema } from "@ringwall/wire";
 import { evaluateFlows } from "../evaluate-flows.ts";
 import type { OpenFlow } from "../journal/flow-journal.ts";
 import { listeningPorts, socketOwners } from "./listening-ports.ts";
 import { type OutboundConnection, outboundConnectionOf } from "./outbound-connections.ts";
-import { FAR_HOSTS_SIZE, GROUP_DESTINATIONS, outboundTableLayout } from "./outbound-layout.ts";
-import { type FlowKey, formatFlowKey, parseOutboundTable } from "./parse-flow-table.ts";
+import {
+  FAR_HOSTS_SIZE,
+  GROUP_DESTINATIONS,
+  outboundTableLayout,
+  replacingLayout,
+} from "./outbound-layout.ts";
+import {
+  type FlowKey,
+  type FlowTableReading,
+  formatFlowKey,
+  parseOutboundTable,
+} from "./parse-flow-table.ts";
 import { FLOW_SET_SIZE } from "./recording-layout.ts";
 import { type KernelFlowTableOptions, RecordingTable } from "./recording-table.ts";
 import { createSourceAggregator } from "./source-aggregation.ts";
 
+const DNS_PORT = 53;
 const NO_RULES = create(WorkloadPolicySchema);
 
 export interface OutboundFlowTableOptions extends KernelFlowTableOptions {
@@ -28,26 +40,44 @@ export interface OutboundFlowTableOptions extends KernelFlowTableOptions {
   readonly alwaysSend?: readonly AlwaysAccept[];
   /** The agent's own traffic, which is not recorded either. Default: none. */
   readonly agent?: AgentTraffic;
+  /**
+   * Returns the resolvers to which DNS needs no rule. Those queries are left out of each reading, because
+   * a change of the table's rules would cause a gap.
+   */
+  readonly resolvers?: (() => ReadonlySet<string>) | undefined;
 }
 
 /** Creates and reads the kernel's table of outbound flows, and lists open connections. */
 export class OutboundFlowTable extends RecordingTable {
   readonly #alwaysSend: readonly AlwaysAccept[];
   readonly #agent: AgentTraffic | undefined;
+  readonly #resolvers: OutboundFlowTableOptions["resolvers"];
 
   constructor(options: OutboundFlowTableOptions) {
-    const { alwaysSend = DNS, agent } = options;
-    const exempt = [
-      ...ESSENTIAL_OUTBOUND.map(({ match }) => match),
-      ...alwaysSend.flatMap(exemptionMatches).sort(),
-      ...(agent === undefined ? [] : agentTrafficMatches(agent)),
-    ];
-    super(options, outboundTableLayout(exempt, options.hasGuests));
+    const { alwaysSend = DNS, agent, resolvers, hasGuests } = options;
+    const layoutWithout = (entries: readonly AlwaysAccept[]) => {
+      const exempt = [
+        ...ESSENTIAL_OUTBOUND.map(({ match }) => match),
+        ...entries.flatMap(sentMatches).sort(),
+        ...(agent === undefined ? [] : agentTrafficMatches(agent)),
+      ];
+      return outboundTableLayout(exempt, hasGuests);
+    };
+    const layout = layoutWithout(alwaysSend);
+    // The table of 0.8.0 recorded no DNS at all. It keeps its flows.
+    super(
+      options,
+      resolvers ? replacingLayout(layout, layoutWithout([...DNS, ...alwaysSend])) : layout,
+    );
     this.#alwaysSend = alwaysSend;
     this.#agent = agent;
+    this.#resolvers = resolvers;
   }
 
-  protected override parse = parseOutboundTable;
+  protected override parse(live: LiveTable): FlowTableReading {
+    const reading = parseOutboundTable(live);
+    return { ...reading, members: reading.members.filter((flow) => !this.#isLookup(flow)) };
+  }
 
   override async listOpenFlows(): Promise<readonly OpenFlow[]> {
     const listening = await listeningPorts(this.options.readProc);
@@ -72,7 +102,12 @@ export class OutboundFlowTable extends RecordingTable {
       const id = formatFlowKey(key);
       found.set(id, { ...key, count: (found.get(id)?.count ?? 0) + 1 });
     }
-    return [...found.values()];
+    return [...found.values()].filter((flow) => !this.#isLookup(flow));
+  }
+
+  #isLookup({ source, length, protocol, port }: FlowKey): boolean {
+    const isDns = port === DNS_PORT && (protocol === L4.udp || protocol === L4.tcp);
+    return isDns && length === addressBits(source) && this.#resolvers?.().has(source) === true;
   }
 
   protected override exact(): readonly string[] {

@@ -105,6 +105,15 @@ export function outboundTableLayout(exempt: readonly string[], hasGuests = false
   return { ...layout, withNames: { ...extend(layout), upgradesFrom } };
 }
 
+/** Returns `layout`, to which a live table of `former` is upgraded in place. Both must have the same sets. */
+export function replacingLayout(layout: RecordingLayout, former: RecordingLayout): RecordingLayout {
+  const { upgradesFrom: older = [] } = extendLayout(former, former.chains);
+  const withNames =
+    layout.withNames && former.withNames && replacingLayout(layout.withNames, former.withNames);
+  const upgradesFrom = [...(layout.upgradesFrom ?? []), ...older];
+  return { ...layout, upgradesFrom, ...(withNames && { withNames }) };
+}
+
 function declareSets(family: Family, hasNames: boolean): LayoutSet[] {
   const { id, ip } = family;
   const { near, far } = destinationSets(family, hasNames);

@@ -7,6 +7,7 @@ import type {
   Protocol,
   WorkloadPolicy,
 } from "@ringwall/wire";
+import type { Exemptions } from "../table/compile-options.ts";
 import type { DeferredOperation } from "./deferred-operation.ts";
 
 export type { DriftReport };
@@ -91,6 +92,8 @@ export interface EnforcementBackend {
    * in later ones. Unlike the other methods, it may be called at any time.
    */
   exemptAgent?(agent: AgentTraffic): Promise<void>;
+  /** Like `exemptAgent`, for what follows the host's resolvers and SSH server. It also updates the boot rules. */
+  exempt?(exemptions: Exemptions): Promise<void>;
   /** Reads the installed policy's digest and mode from the host. Undefined if none is installed. */
   current(): Promise<InstalledPolicy | undefined>;
   /** Removes everything that this backend installed. */

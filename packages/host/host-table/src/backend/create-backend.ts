@@ -3,6 +3,7 @@ import { AgentError } from "@ringwall/basics";
 import type { NameLearner } from "@ringwall/domain-names";
 import { acceptedSockets } from "@ringwall/flow-recorder";
 import type { AgentTraffic, AlwaysAccept } from "@ringwall/nftables";
+import type { CompileOptions } from "../table/compile-options.ts";
 import type { EnforcementBackend } from "./backend.ts";
 import { FileBackend, SCRIPT_FILE } from "./file-backend.ts";
 import type { NftChecker } from "./nft-check.ts";
@@ -13,7 +14,9 @@ import type { NftablesBackendOptions } from "./nftables-backend-options.ts";
 export const BACKENDS = ["nftables", "file"] as const;
 
 /** Options and dependencies of `createBackend`. */
-export interface BackendDeps extends Pick<NftablesBackendOptions, "ownAddresses" | "ownHostCalls"> {
+export interface BackendDeps
+  extends Pick<NftablesBackendOptions, "ownAddresses" | "ownHostCalls">,
+    Pick<CompileOptions, "fallback" | "fallbackSend"> {
   /** The workload's state directory. */
   readonly stateDir: string;
   readonly alwaysAccept: readonly AlwaysAccept[];
@@ -52,6 +55,8 @@ export function createBackend(name: string, deps: BackendDeps): EnforcementBacke
     alwaysAccept,
     logPerSecond,
     ...(alwaysSend && { alwaysSend }),
+    ...(deps.fallback && { fallback: deps.fallback }),
+    ...(deps.fallbackSend && { fallbackSend: deps.fallbackSend }),
     ...(agent && { agent }),
     ...(hasGuests && { hasGuests }),
     ...(deps.isNode && { isNode: true }),

@@ -29,8 +29,9 @@ import { RESET_KINDS } from "../resets/reset-table.ts";
 import { RouteResetter } from "../resets/route-resetter.ts";
 import type { CompileOptions } from "../table/compile.ts";
 import { compileRuleset, NO_RULES } from "../table/compile.ts";
+import type { Exemptions } from "../table/compile-options.ts";
 import { planCreation, planIncrementalUpdate } from "../table/incremental-update.ts";
-import { holdsPolicyRules, type Ruleset, TABLE } from "../table/ruleset.ts";
+import { FALLBACK_COMMENTS, holdsPolicyRules, type Ruleset, TABLE } from "../table/ruleset.ts";
 import type {
   BackendResult,
   CounterReading,
@@ -99,8 +100,10 @@ export class NftablesBackend implements EnforcementBackend {
   /** Why `endDeniedSockets` has failed. */
   #socketProblem: string | undefined;
   #problems: ProblemCauses = new Map();
-  /** The policy that the boot script holds, and the bridge table that it has for that policy. */
-  #persisted: { readonly body: string; readonly bridges: string } | undefined;
+  /** The last change of the exemptions in the kernel. */
+  #exemptions: Exemptions | undefined;
+  /** The policy that the boot script holds, with the bridge table and the exemptions that it has for that policy. */
+  #persisted: { body: string; bridges: string; exemptions: Exemptions | undefined } | undefined;
 
   constructor(options: NftablesBackendOptions) {
     const { directory, nft, warn, localAddresses = interfaceAddresses } = options;
@@ -194,14 +197,27 @@ export class NftablesBackend implements EnforcementBackend {
     });
   }
 
+  async exempt(exemptions: Exemptions): Promise<void> {
+    await this.#mutex.run(async () => {
+      this.#compile = { ...this.#compile, ...exemptions };
+      this.#checkedPlan = undefined;
+      const policy = this.#policy;
+      if (policy === undefined) return;
+      await this.#recompile(policy);
+      this.#exemptions = exemptions;
+      if (this.#isBootScriptOutdated(policy, NO_DRIFT)) await this.persist(policy);
+    });
+  }
+
   async persist(policy: Canonical<WorkloadPolicy>): Promise<void> {
+    const exemptions = this.#exemptions;
     const ruleset = this.#rulesetOf(policy);
     // Running the script again must not empty the name sets.
     const script =
       ruleset.names.patterns.length > 0 ? overwriteScript(ruleset) : fullScript(ruleset);
     const bridges = this.#bridges.bootScript;
     await this.#boot.write(this.#driver.kernel.adapt(script) + bridges);
-    this.#persisted = { body: bodyDigest(policy), bridges };
+    this.#persisted = { body: bodyDigest(policy), bridges, exemptions };
     await this.#names.publish(policy.outboundRoutes);
   }
 
@@ -249,9 +265,10 @@ export class NftablesBackend implements EnforcementBackend {
   async chainPackets(): Promise<ReadonlyMap<string, bigint>> {
     const live = await this.#driver.lister.listTerse();
     // The chains that fill the name sets see commands, not traffic.
-    return packetsByComment(
-      live,
-      (chain) => !holdsPolicyRules(chain) && !chain.startsWith("learn_names"),
+    return packetsByComment(live, (chain, comment) =>
+      holdsPolicyRules(chain)
+        ? Object.values<string>(FALLBACK_COMMENTS).includes(comment)
+        : !chain.startsWith("learn_names"),
     );
   }
 
@@ -350,8 +367,12 @@ export class NftablesBackend implements EnforcementBackend {
   async #followOwnAddresses(policy: Canonical<WorkloadPolicy>): Promise<void> {
     const { installed } = this.#driver;
     this.#readOwnAddresses(policy);
-    if (installed?.ownAddresses === this.#compile.ownAddresses) return;
-    const { ruleset, update } = this.#plan(policy, installed);
+    if (installed?.ownAddresses !== this.#compile.ownAddresses) await this.#recompile(policy);
+  }
+
+  /** Brings the installed policy's table in line with the current options. */
+  async #recompile(policy: Canonical<WorkloadPolicy>): Promise<void> {
+    const { ruleset, update } = this.#plan(policy, this.#driver.installed);
     const { ok, errorText } = await this.#driver.install(ruleset, update);
     if (!ok) throw new AgentError("backend-unavailable", errorText);
   }
@@ -384,11 +405,12 @@ export class NftablesBackend implements EnforcementBackend {
     }
   }
 
-  /** True if the bridge table, or the addresses that the table names, are newer than the policy's boot script. */
+  /** True if the bridge table, the exemptions or the addresses that the table names, are newer than the policy's boot script. */
   #isBootScriptOutdated(policy: Canonical<WorkloadPolicy>, { repaired }: DriftReport): boolean {
     const mayHaveMoved = repaired > 0 && this.#driver.kernel.namesAddresses;
-    const { body, bridges } = this.#persisted ?? {};
-    return body === bodyDigest(policy) && (mayHaveMoved || bridges !== this.#bridges.bootScript);
+    const { body, bridges, exemptions } = this.#persisted ?? {};
+    const hasChanged = bridges !== this.#bridges.bootScript || exemptions !== this.#exemptions;
+    return body === bodyDigest(policy) && (mayHaveMoved || hasChanged);
   }
 
   #endReleased(next: WorkloadPolicy, previous?: WorkloadPolicy): Promise<void> {

@@ -43,11 +43,11 @@ export async function readCounters(
 /** Sums the counters of the rules in some chains, by comment. */
 export function packetsByComment(
   live: LiveTable | undefined,
-  includes: (chain: string) => boolean,
+  includes: (chain: string, comment: string) => boolean,
 ): ReadonlyMap<string, bigint> {
   const sums = new Map<string, bigint>();
   for (const { chain, comment, packets } of live?.rules ?? []) {
-    if (includes(chain)) sums.set(comment, (sums.get(comment) ?? 0n) + packets);
+    if (includes(chain, comment)) sums.set(comment, (sums.get(comment) ?? 0n) + packets);
   }
   return sums;
 }

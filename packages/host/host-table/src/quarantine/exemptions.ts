@@ -10,11 +10,12 @@ import {
   type Chain,
   comparedPortMatches,
   DIALLED_PORT,
-  exemptionMatches,
+  entryMatches,
   joinRule,
   L4,
+  type PeerEnd,
+  protocolMatch,
   regularChain,
-  trafficOf,
 } from "@ringwall/nftables";
 import { Protocol, portProtocolName } from "@ringwall/wire";
 
@@ -44,20 +45,29 @@ export function spare(why: string, ...matches: readonly string[]): string[] {
   return matches.map((match) => joinRule(match, `accept comment "spared: ${why}"`));
 }
 
-/** Returns alternative matches for both directions of the traffic in `entries`, by the port in `field`. */
+/**
+ * Returns alternative matches for both directions of the traffic in `entries`, by the port in one of
+ * `fields`. An entry's prefix must cover one of `ends`.
+ */
 export function trafficMatches(
   entries: readonly AlwaysAccept[],
+  ends: readonly PeerEnd[],
   ...fields: readonly string[]
 ): string[] {
-  return entries.flatMap((entry) => {
-    const { protocol, ports } = trafficOf(entry);
-    const name = portProtocolName(protocol);
-    if (name !== undefined)
-      return fields.flatMap((field) => comparedPortMatches(name, field, ports, "exemption"));
-    // The reply to an ICMP request has another type.
-    const replies = `ct direction reply meta l4proto { ${L4.icmp}, ${L4["ipv6-icmp"]} }`;
-    return [...exemptionMatches(entry), ...(protocol === Protocol.ICMP ? [replies] : [])];
-  });
+  // The reply to an ICMP request has another type.
+  const replies = `ct direction reply meta l4proto { ${L4.icmp}, ${L4["ipv6-icmp"]} }`;
+  return entries.flatMap((entry) =>
+    entryMatches(entry, ends, (traffic, family) => {
+      const name = portProtocolName(traffic.protocol);
+      if (name !== undefined)
+        return fields.flatMap((field) =>
+          comparedPortMatches(name, field, traffic.ports, "exemption"),
+        );
+      const match = protocolMatch(traffic, family, "exemption");
+      if (match === undefined) return [];
+      return traffic.protocol === Protocol.ICMP ? [match, replies] : [match];
+    }),
+  );
 }
 
 /** Returns the traffic by which agents reach NATS, given the ports that this agent dials. */
@@ -69,7 +79,7 @@ export function natsTraffic(ports: readonly number[] = []): AlwaysAccept[] {
 export function natsChain(ports: readonly number[] | undefined): Chain {
   return regularChain(
     NATS_CHAIN,
-    spare("NATS", ...trafficMatches(natsTraffic(ports), SERVED_PORT, DIALLED_PORT)),
+    spare("NATS", ...trafficMatches(natsTraffic(ports), [], SERVED_PORT, DIALLED_PORT)),
   );
 }
 
@@ -86,7 +96,7 @@ export function quarantineAgentChains(agent: AgentTraffic | undefined): Chain[] 
  * it. A received packet has a socket only after early demultiplexing, which NAT prevents.
  */
 function ownAgentRules(agent: AgentTraffic): string[] {
-  const received = trafficMatches(agentExemptions(agent), "th sport").map(
+  const received = trafficMatches(agentExemptions(agent), ["sender", "dialled"], "th sport").map(
     (match) => `${match} fib daddr type local`,
   );
   return [

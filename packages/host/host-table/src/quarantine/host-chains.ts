@@ -65,18 +65,21 @@ export function hostQuarantineChains(
       DROP,
     ]),
     ...directionChains("inbound", denials, [
-      ...spare("always accept", ...trafficMatches(alwaysAccept, SERVED_PORT, DIALLED_PORT)),
+      ...spare(
+        "always accept",
+        ...trafficMatches(alwaysAccept, ["caller"], SERVED_PORT, DIALLED_PORT),
+      ),
       ...(isQuarantined ? [] : [`jump ${NATS_CHAIN} comment "NATS"`]),
       ...tunnel("inbound"),
     ]),
     // A rescue session that is older than conntrack can look outbound.
     regularChain("quarantine_reversed", [
       SKIP_KNOWN_DIRECTION,
-      ...spare("always accept", ...trafficMatches(rescue, "ct original proto-src")),
+      ...spare("always accept", ...trafficMatches(rescue, ["dialled"], "ct original proto-src")),
     ]),
     ...directionChains("outbound", denials, [
       `meta l4proto 6 ${SERVED_PORT} >= ${FIRST_EPHEMERAL_PORT} ct state established jump quarantine_reversed comment "reversed"`,
-      ...spare("always send", ...trafficMatches(alwaysSend, SERVED_PORT)),
+      ...spare("always send", ...trafficMatches(alwaysSend, ["callee", "dialled"], SERVED_PORT)),
       ...spare("route reset", ROUTE_RESET),
       ...tunnel("outbound"),
       ...(hasGuests
@@ -119,7 +122,7 @@ function closedForwardRules(
     ...FAMILIES.flatMap((family) =>
       spare("allowed", allowedMatch(callers, family, connectionEnd("caller", family))),
     ),
-    ...trafficMatches(published, DIALLED_PORT).flatMap((match) =>
+    ...trafficMatches(published, ["caller"], DIALLED_PORT).flatMap((match) =>
       spare("always accept", `ct status dnat ${ADDRESSED_HERE} ${match}`),
     ),
     DROP,

@@ -1,6 +1,9 @@
 import type { AgentTraffic, AlwaysAccept } from "@ringwall/nftables";
 import type { ProtocolPorts } from "@ringwall/wire";
 
+/** The settings that follow the host's resolvers and its SSH server. */
+export type Exemptions = Required<Pick<CompileOptions, "alwaysSend" | "fallback" | "fallbackSend">>;
+
 /** The host's own settings, which shape the script together with the policy. */
 export interface CompileOptions {
   /** Inbound traffic that is accepted under any policy, to prevent a lockout. Default: none. */

@@ -21,11 +21,11 @@ import { hostQuarantineChains } from "../quarantine/host-chains.ts";
 import { sparingTunnelledNats } from "../quarantine/tunnels.ts";
 import type { CompileOptions } from "./compile-options.ts";
 import { DNS_CLIENT_SETS } from "./dns-clients.ts";
+import { rulesWithFallback } from "./fallback.ts";
 import { INBOUND_FLOW_SETS, type InputLayout, inputChains } from "./input-chains.ts";
 import { interfaceChains } from "./interface-chains.ts";
 import { describeExcess, MAX_PATTERNS, NO_DEMAND, nameParts, patternsOf } from "./name-demand.ts";
 import { OUTBOUND_FLOW_SETS, outputChains } from "./output-chains.ts";
-import { policyRules } from "./policy-rules.ts";
 import { compileRoutes } from "./routes.ts";
 import { compileRuleChains, type Layout, type PreviousCompilation } from "./rule-chains.ts";
 import { type Ruleset, TABLE } from "./ruleset.ts";
@@ -64,7 +64,7 @@ export function compileRuleset(
   former?: PreviousCompilation,
 ): Ruleset {
   const options = readAdmittedProjects(policy).size > 0 ? withContainers(given) : given;
-  const rules = policyRules(policy);
+  const rules = rulesWithFallback(policy, options);
   const patterns = patternsOf(rules);
   if (patterns.length > MAX_PATTERNS)
     throw inexpressible(describeExcess("this host", patterns.length));

@@ -3,7 +3,7 @@
 import type { DynamicSet } from "@ringwall/nftables";
 import { FAMILIES, type Family, inexpressible, PORT_L4 } from "@ringwall/nftables";
 import { EnforcementMode } from "@ringwall/wire";
-import type { DeniedSets, ModeComments } from "./ruleset.ts";
+import { type DeniedSets, type ModeComments, NFPROTO } from "./ruleset.ts";
 
 const LOG_PER_SECOND = 1;
 const LOG_BURST = 5;
@@ -12,9 +12,6 @@ const DENIED_SIZE = 4096;
 
 /** The IP protocols whose denied flows are recorded with a port. */
 export const WITH_PORTS: readonly number[] = Object.values(PORT_L4);
-
-/** The `meta nfproto` value of each family. */
-export const NFPROTO = { ip: "ipv4", ip6: "ipv6" } as const;
 
 /** Returns the names of one family's sets of denied flows. */
 export function deniedSetsOf(sets: DeniedSets, family: Family): { ports: string; other: string } {

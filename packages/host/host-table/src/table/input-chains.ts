@@ -11,6 +11,7 @@ import {
   deferServiceCalls,
   dialledAlwaysAcceptRules,
   EVALUATED_CONNECTION_RULES,
+  entryMatches,
   FAMILIES,
   joinRule,
   L4,
@@ -23,7 +24,6 @@ import {
   serverMatches,
   TO_CLIENT_PORT,
   TO_RESOLVER,
-  trafficOf,
 } from "@ringwall/nftables";
 import { type EnforcementMode, RuleTier } from "@ringwall/wire";
 import type { CompileOptions } from "./compile-options.ts";
@@ -32,7 +32,6 @@ import {
   deniedSetsOf,
   logRules,
   modeRule,
-  NFPROTO,
   recordRules,
   WITH_PORTS,
 } from "./denial-rules.ts";
@@ -46,6 +45,7 @@ import {
   DENIED_SETS,
   INPUT_CHAIN,
   MODE_COMMENTS,
+  NFPROTO,
   PATHS,
   type PacketPath,
 } from "./ruleset.ts";
@@ -192,7 +192,9 @@ function toContainerChain(
 }
 
 function ownClientChain({ alwaysSend = DNS }: CompileOptions): Chain {
-  const exempt = alwaysSend.flatMap((entry) => serverMatches(trafficOf(entry), "always send"));
+  const exempt = alwaysSend.flatMap((entry) =>
+    entryMatches(entry, ["sender"], (traffic) => serverMatches(traffic, "always send")),
+  );
   return regularChain(OWN_CLIENT_CHAIN, [
     SKIP_KNOWN_DIRECTION,
     ...exempt.map((match) => `${match} accept comment "always send"`),

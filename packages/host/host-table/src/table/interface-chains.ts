@@ -13,15 +13,15 @@ import {
   DHCP_REQUESTS,
   DHCPV6_REQUESTS,
   ESSENTIAL_TRAFFIC,
-  FAMILIES,
+  entryMatches,
   joinRule,
   L4,
   LEFT_TO_GUEST,
   regularChain,
   TO_RESOLVER,
   TO_SERVICE,
-  trafficOf,
   WAS_EVALUATED,
+  WITHOUT_SYN,
 } from "@ringwall/nftables";
 import { quarantineRole } from "@ringwall/rendered";
 import { memoize, RuleAction, RuleDirection, RuleTier } from "@ringwall/wire";
@@ -36,7 +36,7 @@ import {
   REVERSED,
 } from "./connection-kinds.ts";
 import type { RuleChains } from "./rule-chains.ts";
-import type { CompiledRule } from "./ruleset.ts";
+import { type CompiledRule, peerMatch } from "./ruleset.ts";
 
 /** Accepts what needs no rule, and ICMP answers, whose type is not the one that a rule names. */
 const EXEMPT_CHAIN = regularChain("interfaces_exempt", [
@@ -46,6 +46,9 @@ const EXEMPT_CHAIN = regularChain("interfaces_exempt", [
   ...ESSENTIAL_TRAFFIC.map(({ match }) => accept(`ct direction original ${match}`)),
   ...[DHCP_REQUESTS, DHCPV6_REQUESTS].map(({ match }) => accept(`ct direction reply ${match}`)),
 ]);
+
+/** A session that was opened through the fallback outlasts a rule that limits its port to interfaces. */
+const UNBOUND_SESSION = `${WITHOUT_SYN} ct label & ${BOUND.bit} != ${BOUND.bit}`;
 
 const DROP = 'counter drop comment "not on its interface"';
 
@@ -101,12 +104,14 @@ function kindChains(
   const [select, open, bound] = [`${kind.name}_select`, `${kind.name}_open`, `${kind.name}_bound`];
   const [arriving, leaving] = kind.directions;
   // The ports come first, because comparing them costs less than a lookup in the peers.
-  const matches: AcceptingPath["matches"] = (rule, { family, name }) => {
-    const peer = `ct original ${family} ${kind.client} @${name}`;
+  const matches: AcceptingPath["matches"] = (rule, set) => {
+    const { family } = set;
+    const peer = peerMatch(set, `ct original ${family} ${kind.client}`);
+    const state = rule.keepsSessions ? UNBOUND_SESSION : "";
     const isLocalOnly = kind === DIALLED && rule.published[family].length === 0;
     return kind
       .matches(rule.traffic, family, rule.id)
-      .map((match) => joinRule(isLocalOnly ? "ct status & dnat == 0" : "", match, peer));
+      .map((match) => joinRule(isLocalOnly ? "ct status & dnat == 0" : "", match, state, peer));
   };
   // The label comes before the interface, so that a packet on another interface sets it too.
   const through = (match: string, name: string) => [
@@ -118,9 +123,11 @@ function kindChains(
       rule.hasInterfaces ? rule.interfaces.flatMap((name) => through(match, name)) : match,
     );
   const path = { skips: [], undecided: "return", comment: () => "rules" };
-  const exempt = alwaysAccept
-    .map(trafficOf)
-    .flatMap((traffic) => FAMILIES.flatMap((each) => kind.matches(traffic, each, "always accept")));
+  const exempt = alwaysAccept.flatMap((entry) =>
+    entryMatches(entry, [kind.client === "saddr" ? "caller" : "dialled"], (traffic, family) =>
+      kind.matches(traffic, family, "always accept"),
+    ),
+  );
   const candidates = rules
     .filter(({ rule }) => rule.hasInterfaces)
     .flatMap(({ rule, sets }) =>

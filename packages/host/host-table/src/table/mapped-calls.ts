@@ -40,7 +40,7 @@ export function mappedCallChains(
     REDIRECTED_CHAIN,
     regularChain(RULES_CHAIN, [
       `${SET_EVALUATED_LABEL} comment "begins"`,
-      ...trafficMatches(alwaysAccept, "th dport").map(
+      ...trafficMatches(alwaysAccept, ["sender"], "th dport").map(
         (match) => `${match} accept comment "always accept"`,
       ),
       ...(toContainer

@@ -48,6 +48,10 @@ export interface PolicyRule extends Pick<BodyRule, "direction" | "action" | "tie
   readonly hasInterfaces: boolean;
   /** Those interfaces. */
   readonly interfaces: readonly string[];
+  /** Set if the rule comes from the host's fallback. Such an allow rule is for every address. */
+  readonly isFallback?: true;
+  /** Set if the rule matches only the TCP connections that are open already. */
+  readonly keepsSessions?: true;
 }
 
 /** Returns the rules of a canonical policy in evaluation order, with both directions mixed. */
@@ -55,7 +59,8 @@ export function policyRules(policy: WorkloadPolicy): readonly PolicyRule[] {
   return bodyRules(policy).map(toPolicyRule);
 }
 
-const toPolicyRule = memoize((rule: BodyRule): PolicyRule => {
+/** Returns a rule with its nft fragments. Throws AgentError `policy-not-expressible`. */
+export const toPolicyRule = memoize((rule: BodyRule): PolicyRule => {
   const { id, direction, action, tier, order, protocol, ports, peerCidrs: peers } = rule;
   if (rule.hasUnknownProtocol) {
     throw inexpressible(`protocol ${protocol} of rule "${id}" is not known`);

@@ -6,7 +6,7 @@
 import { type Chain, FROM_CLIENT_PORT, SKIP_KNOWN_DIRECTION } from "@ringwall/nftables";
 import { RuleDirection } from "@ringwall/wire";
 import { acceptingChains } from "./accepting-chains.ts";
-import type { CompiledRule } from "./ruleset.ts";
+import { type CompiledRule, peerMatch } from "./ruleset.ts";
 
 /** The rules of one direction, as they apply to segments that travel the other way. */
 interface ReversedPath {
@@ -46,8 +46,8 @@ export function reversedChains(path: ReversedPath, all: readonly CompiledRule[])
     skips,
     undecided,
     rules: all.filter(({ rule }) => rule.direction === direction && rule.reversed.length > 0),
-    matches: (rule, { family, name: set }) =>
-      rule.reversed.map((match) => `${family} ${peerField} @${set} ${match}`),
+    matches: (rule, set) =>
+      rule.reversed.map((match) => `${peerMatch(set, `${set.family} ${peerField}`)} ${match}`),
     comment: (rule) => rule.comment,
   });
 }

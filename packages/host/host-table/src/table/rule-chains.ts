@@ -1,6 +1,7 @@
 import {
   type AddressSet,
   type Chain,
+  FAMILIES,
   joinRule,
   peerCover,
   REDIRECTED_HERE,
@@ -11,7 +12,7 @@ import { LOAD_GUARD_SETS, loadGuardRules } from "./load-guard.ts";
 import type { NameParts } from "./name-demand.ts";
 import type { PolicyRule } from "./policy-rules.ts";
 import { REVERSED_INBOUND, REVERSED_OUTBOUND, reversedChains } from "./reversed-chains.ts";
-import { type CompiledRule, PATHS, type PacketPath } from "./ruleset.ts";
+import { type CompiledRule, PATHS, type PacketPath, peerMatch } from "./ruleset.ts";
 import { Sections } from "./sections.ts";
 
 /** The four nftables sets that can hold the peers of a rule. */
@@ -70,7 +71,7 @@ export function compileRuleChains(
   for (const { number } of before.values()) next = Math.max(next, number + 1);
   for (const rule of policyRules) {
     const { id, peers, action } = rule;
-    ruleIds.set(rule.comment, id);
+    if (!rule.isFallback) ruleIds.set(rule.comment, id);
     const known = before.get(id);
     // A change to a pass rule can both open and close, so no order of in-place changes is safe.
     const mayChangeInPlace = keep !== undefined && action !== RuleAction.PASS;
@@ -78,6 +79,10 @@ export function compileRuleChains(
     const number = keepsSets ? known.number : next++;
     const sets: CompiledRule["sets"][number][] = [];
     rules.set(id, { number, rule, sets });
+    if (rule.isFallback && action === RuleAction.ALLOW) {
+      sets.push(...FAMILIES.map((family) => ({ family })));
+      continue;
+    }
     const cover = peerCover(peers, id, known?.rule.peers);
     for (const { key, family, type, interval } of SET_KINDS) {
       const name = `r${number}_${key}`;
@@ -124,8 +129,9 @@ function buildChains(
     const isOutbound = rule.direction === RuleDirection.OUTBOUND;
     const add = (isOutbound ? output : input).begin(rule, number);
     const addPublished = isOutbound ? undefined : published.begin(rule, number);
-    for (const { name, family } of sets) {
-      const peer = `${family} ${isOutbound ? "daddr" : "saddr"} @${name}`;
+    for (const set of sets) {
+      const { family } = set;
+      const peer = peerMatch(set, `${family} ${isOutbound ? "daddr" : "saddr"}`);
       for (const match of rule.matches[family]) add(joinRule(peer, match));
       if (addPublished === undefined) continue;
       for (const dialled of rule.published[family]) {

@@ -76,6 +76,13 @@ export const OUTBOUND_MODE_COMMENTS: ModeComments = {
   visibility: "outbound: not allowed by a rule",
 };
 
+/** Comments on the rules that accept traffic through a fallback. */
+export const FALLBACK_COMMENTS = {
+  inbound: "baseline: fallback",
+  sessions: "baseline: fallback, open session",
+  outbound: "outbound: fallback",
+} as const;
+
 /** Returns the mode that a comment identifies, or UNSPECIFIED. */
 export function modeOfComment(comment: string): EnforcementMode {
   switch (comment) {
@@ -95,7 +102,21 @@ export interface CompiledRule {
   /** Number used in the names of the rule's sets, and of its section if it starts one. */
   readonly number: number;
   readonly rule: PolicyRule;
-  readonly sets: readonly { readonly name: string; readonly family: Family }[];
+  readonly sets: readonly PeerSet[];
+}
+
+/** The `meta nfproto` value of each family. */
+export const NFPROTO = { ip: "ipv4", ip6: "ipv6" } as const;
+
+/** A set with some of a rule's peers. Without a name, it stands for every address of its family. */
+export interface PeerSet {
+  readonly name?: string;
+  readonly family: Family;
+}
+
+/** Returns the nft match for the address in `field` being one of these peers. */
+export function peerMatch({ name, family }: PeerSet, field: string): string {
+  return name === undefined ? `meta nfproto ${NFPROTO[family]}` : `${field} @${name}`;
 }
 
 /** A compiled policy. */

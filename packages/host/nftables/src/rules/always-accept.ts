@@ -1,5 +1,6 @@
 /** The traffic that a host exempts from its policy: `--always-accept` and `--always-send`. */
 
+import { packetCidr, parsePrefix } from "@ringwall/addresses";
 import { AgentError } from "@ringwall/basics";
 import { type ExemptTraffic, formatExemptTraffic, parseExemptTraffic } from "@ringwall/rendered";
 import {
@@ -9,6 +10,8 @@ import {
   protocolName,
   protocolProblem,
 } from "@ringwall/wire";
+import { inexpressible } from "./inexpressible.ts";
+import { FAMILIES, type Family, familyOf, joinRule, protocolMatch } from "./protocol-match.ts";
 
 /** A port or a protocol that stays open whatever the policy says. */
 export interface AlwaysAccept {
@@ -28,6 +31,13 @@ export const DNS: readonly AlwaysAccept[] = [
   { protocol: "tcp", port: 53 },
 ];
 
+/** Returns DNS towards some resolvers' addresses. */
+export function dnsTo(resolvers: readonly string[]): AlwaysAccept[] {
+  return resolvers.flatMap((address) =>
+    DNS.map((each) => ({ ...each, peer: packetCidr(address) })),
+  );
+}
+
 /** The `--always-send` entry that subjects DNS to the policy. */
 const NO_DNS = "no-dns";
 
@@ -41,13 +51,42 @@ export function parseAlwaysAccept(text: string): readonly AlwaysAccept[] {
 
 /**
  * Like `parseAlwaysAccept`, for the traffic that a host may send under any policy. The result
- * includes DNS unless the list has the entry `no-dns`.
+ * includes `dns` unless the list has the entry `no-dns`.
  */
-export function parseAlwaysSend(text: string): readonly AlwaysAccept[] {
+export function parseAlwaysSend(text: string, dns = DNS): readonly AlwaysAccept[] {
   const entries = splitEntries(text);
   const listed = entries.filter((entry) => entry !== NO_DNS);
   const parsed = listed.map((entry) => parseEntry("always-send", entry));
-  return entries.includes(NO_DNS) ? parsed : [...DNS, ...parsed];
+  return exemptsDns(text) ? [...dns, ...parsed] : parsed;
+}
+
+/** False if an `--always-send` list subjects DNS to the policy. */
+export function exemptsDns(text: string): boolean {
+  return !splitEntries(text).includes(NO_DNS);
+}
+
+/** The value of `--fallback-ports`. */
+export interface FallbackPorts {
+  /** True if the list has `ssh`, which stands for the ports of the host's SSH server. */
+  readonly hasSsh: boolean;
+  readonly listed: readonly ProtocolPorts[];
+}
+
+/** Parses a list such as `ssh,tcp/10250`, or `none`. Throws AgentError `option-invalid`. */
+export function parseFallbackPorts(text: string): FallbackPorts {
+  const entries = splitEntries(text);
+  const listed = entries
+    .filter((entry) => entry !== "ssh" && entry !== "none")
+    .map((entry) => {
+      const { peer, protocol, ports } = trafficOf(parseEntry("fallback-ports", entry));
+      if (peer === undefined && protocolHasPorts(protocol) && ports.length > 0)
+        return { protocol, ports };
+      throw new AgentError(
+        "option-invalid",
+        `fallback-ports entry "${entry}" is not valid: write ssh, or a port such as tcp/2222; only --always-accept takes a prefix or a whole protocol`,
+      );
+    });
+  return { hasSsh: entries.includes("ssh"), listed };
 }
 
 /** Formats always-accept or always-send entries as a comma-separated list. */
@@ -61,6 +100,54 @@ export function trafficOf({ protocol: name, port, ports, peer }: AlwaysAccept): 
   if (protocol === undefined) throw new AgentError("option-invalid", protocolProblem(name));
   const single = protocolHasPorts(protocol) ? [{ start: port, end: port }] : [];
   return { protocol, ports: ports ?? single, ...(peer !== undefined && { peer }) };
+}
+
+/** The addresses with which an entry's prefix can be compared: those of the packet, or of its connection. */
+const PEER_FIELDS = {
+  sender: (family: Family) => `${family} saddr`,
+  receiver: (family: Family) => `${family} daddr`,
+  caller: (family: Family) => `ct original ${family} saddr`,
+  dialled: (family: Family) => `ct original ${family} daddr`,
+  callee: (family: Family) => `ct reply ${family} saddr`,
+};
+
+/** Where a rule finds the other end of an exemption. */
+export type PeerEnd = keyof typeof PEER_FIELDS;
+
+/**
+ * Returns alternative matches for an entry: those of `matchesOf`, limited to the entry's prefix at one of
+ * `ends`. Throws AgentError `policy-not-expressible` for a malformed prefix.
+ */
+export function entryMatches(
+  entry: AlwaysAccept,
+  ends: readonly PeerEnd[],
+  matchesOf: (traffic: ProtocolPorts, family: Family) => readonly string[] = packetMatches,
+): string[] {
+  const { peer, ...traffic } = trafficOf(entry);
+  if (peer === undefined) return [...new Set(FAMILIES.flatMap((each) => matchesOf(traffic, each)))];
+  if (parsePrefix(peer) === undefined) throw inexpressible(`"${peer}" is not a prefix`);
+  const family = familyOf(peer);
+  return ends.flatMap((end) =>
+    matchesOf(traffic, family).map((match) => joinRule(PEER_FIELDS[end](family), peer, match)),
+  );
+}
+
+/** Returns the matches for the packets that arrive under an always-accept entry. That for `any` is empty. */
+export function exemptionMatches(entry: AlwaysAccept): string[] {
+  return entryMatches(entry, ["sender"]);
+}
+
+/**
+ * Returns the matches for the packets that leave under an always-send entry. They apply after DNAT, and a
+ * resolver can be a translated address, such as a ClusterIP.
+ */
+export function sentMatches(entry: AlwaysAccept): string[] {
+  return entryMatches(entry, ["receiver", "dialled"]);
+}
+
+function packetMatches(traffic: ProtocolPorts, family: Family): string[] {
+  const match = protocolMatch(traffic, family, "exemption");
+  return match === undefined ? [] : [match];
 }
 
 function splitEntries(text: string): string[] {

@@ -1,11 +1,19 @@
 import { Protocol } from "@ringwall/wire";
 import type { Chain } from "../table/table.ts";
-import { type AlwaysAccept, DNS, trafficOf } from "./always-accept.ts";
+import {
+  type AlwaysAccept,
+  DNS,
+  dnsTo,
+  entryMatches,
+  exemptionMatches,
+  sentMatches,
+  trafficOf,
+} from "./always-accept.ts";
 import { EVALUATED_CONNECTION_RULES, SENT_CONNECTION_RULES, TO_GUEST } from "./conntrack-labels.ts";
 import { checkPort, inexpressible } from "./inexpressible.ts";
 import { FORWARDED_BY_IPVS } from "./ipvs.ts";
 import { formatPortRange } from "./port-cover.ts";
-import { dialledProtocolMatches, FAMILIES, joinRule, protocolMatch } from "./protocol-match.ts";
+import { dialledProtocolMatches, joinRule } from "./protocol-match.ts";
 
 export type { AlwaysAccept };
 
@@ -18,6 +26,8 @@ export interface AgentTraffic {
   readonly uid: number;
   /** TCP ports of the NATS servers. */
   readonly ports: readonly number[];
+  /** The addresses of the host's DNS resolvers. Default: any address. */
+  readonly resolvers?: readonly string[];
 }
 
 /** The messages by which IPv6 finds neighbours and routers. No router forwards them. */
@@ -113,9 +123,8 @@ export function baselineRules(alwaysAccept: readonly AlwaysAccept[]): readonly s
 /** Returns the rules that accept a connection whose port before NAT is an always-accept port. */
 export function dialledAlwaysAcceptRules(alwaysAccept: readonly AlwaysAccept[]): string[] {
   return alwaysAccept
-    .map(trafficOf)
-    .filter(({ protocol }) => protocol !== Protocol.ICMP)
-    .flatMap((traffic) => dialledProtocolMatches(traffic, "ip", "always accept"))
+    .filter((entry) => trafficOf(entry).protocol !== Protocol.ICMP)
+    .flatMap((entry) => dialledMatches(entry, "sender"))
     .map((match) => accept(match, "always accept"));
 }
 
@@ -136,15 +145,18 @@ export function outboundBaselineRules(
     // A server can ask for unicast, which the client then sends from a global address.
     send(DHCP_RENEWALS.ip6, "DHCPv6 renewal"),
     ...alwaysAccept.flatMap(answerMatches).map((match) => send(match, "always accept")),
-    ...alwaysSend.flatMap(exemptionMatches).map((match) => send(match, "always send")),
+    ...alwaysSend.flatMap(sentMatches).map((match) => send(match, "always send")),
     `jump ${AGENT_CHAIN} comment "rules"`,
   ];
 }
 
-/** Returns what the agent's user may always send: DNS queries, and TCP to the NATS ports. */
-export function agentExemptions({ ports }: AgentTraffic): readonly AlwaysAccept[] {
+/** Returns what the agent's user may always send: DNS queries to the resolvers, and TCP to the NATS ports. */
+export function agentExemptions({ ports, resolvers }: AgentTraffic): readonly AlwaysAccept[] {
   const tcp = [...new Set(ports)].sort((a, b) => a - b);
-  return [...tcp.map((port) => ({ protocol: "tcp", port })), ...DNS];
+  return [
+    ...tcp.map((port) => ({ protocol: "tcp", port })),
+    ...(resolvers ? dnsTo(resolvers) : DNS),
+  ];
 }
 
 /**
@@ -157,9 +169,9 @@ export function agentTrafficMatches(agent: AgentTraffic): string[] {
   }
   const entries = agentExemptions(agent);
   const translated = entries
-    .flatMap((entry) => dialledProtocolMatches(trafficOf(entry), "ip", "agent"))
+    .flatMap((entry) => dialledMatches(entry, "dialled"))
     .map((match) => `ct status dnat ${match}`);
-  return [...entries.flatMap(exemptionMatches), ...translated].map(
+  return [...entries.flatMap((entry) => entryMatches(entry, ["receiver"])), ...translated].map(
     (match) => `meta skuid ${agent.uid} ${match}`,
   );
 }
@@ -170,11 +182,10 @@ export function agentChain(agent: AgentTraffic | undefined): Chain {
   return { name: AGENT_CHAIN, hook: "", rules: matches.map((match) => send(match, "agent")) };
 }
 
-/** Returns the nft matches for an always-accept or always-send entry. The match for `any` is empty. */
-export function exemptionMatches(entry: AlwaysAccept): string[] {
-  const traffic = trafficOf(entry);
-  const matches = FAMILIES.flatMap((family) => protocolMatch(traffic, family, "exemption") ?? []);
-  return [...new Set(matches)];
+function dialledMatches(entry: AlwaysAccept, end: "sender" | "dialled"): string[] {
+  return entryMatches(entry, [end], (traffic) =>
+    dialledProtocolMatches(traffic, "ip", "exemption"),
+  );
 }
 
 /**
@@ -183,11 +194,11 @@ export function exemptionMatches(entry: AlwaysAccept): string[] {
  * packet, and the rescue session must survive that.
  */
 function answerMatches(entry: AlwaysAccept): string[] {
-  const { protocol, ports } = trafficOf(entry);
-  if (protocol !== Protocol.TCP) return [];
-  return ports.map(
-    ({ start, end }) =>
-      `tcp sport ${formatPortRange(checkPort(start), checkPort(end))} tcp flags & (syn | ack) != syn`,
+  return entryMatches(entry, ["receiver"], ({ protocol, ports }) =>
+    (protocol === Protocol.TCP ? ports : []).map(
+      ({ start, end }) =>
+        `tcp sport ${formatPortRange(checkPort(start), checkPort(end))} tcp flags & (syn | ack) != syn`,
+    ),
   );
 }
 

@@ -19,13 +19,14 @@ class RecordingBackend extends MemoryBackend {
 it("exempts the ports of all valid URLs, with 4222 as the default", async () => {
   const exemption = new NatsExemption(LOG);
   await exemption.allow("tls://a.example:7422, nats://[fd00::1],http://b.example:80,");
-  expect(exemption.fact).toBe("tcp/4222,tcp/7422,udp/53,tcp/53");
+  await exemption.useResolvers(["10.0.0.53"]);
+  expect(exemption.fact).toBe("tcp/4222,tcp/7422,udp/53@10.0.0.53/32,tcp/53@10.0.0.53/32");
 });
 
 it("exempts the port of a Service address as Kubernetes writes it", async () => {
   const exemption = new NatsExemption(LOG);
   await exemption.allow("tcp://[fd00:96::7]:4223");
-  expect(exemption.fact).toBe("tcp/4223,udp/53,tcp/53");
+  expect(exemption.fact).toBe("tcp/4223");
 });
 
 it("exempts the port of a server that joins the cluster later", async () => {
@@ -43,7 +44,7 @@ it("exempts the port of a server that joins the cluster later", async () => {
   await exemption.allow(first.url);
   await exemption.attach(backend);
   await exemption.follow(bus);
-  expect(backend.exempt).toEqual({ uid: process.geteuid?.(), ports: [first.port] });
+  expect(backend.exempt).toMatchObject({ uid: process.geteuid?.(), ports: [first.port] });
   const second = await start(b, a);
   const ports = () => backend.exempt?.ports ?? [];
   await eventually("the second port is exempt", ports, ({ length }) => length > 1);

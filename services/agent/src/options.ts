@@ -27,7 +27,7 @@ export const AGENT_OPTIONS = ownOptions("RINGWALL_", {
   ),
   fallbackPorts: text(
     "ssh",
-    "ports that stay open until a rule lists or denies them: ssh,tcp/10250,… or a file; ssh follows sshd, none opens nothing",
+    "ports that stay open until a rule lists or denies them: ssh,tcp/10250,… or a file; ssh means the ports of sshd",
   ),
   alwaysAccept: text("", "what no rule can deny: vrrp,tcp/22@10.0.0.0/24,… or a file"),
   alwaysSend: text(

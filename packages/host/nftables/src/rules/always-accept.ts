@@ -72,11 +72,11 @@ export interface FallbackPorts {
   readonly listed: readonly ProtocolPorts[];
 }
 
-/** Parses a list such as `ssh,tcp/10250`, or `none`. Throws AgentError `option-invalid`. */
+/** Parses a list such as `ssh,tcp/10250`. Throws AgentError `option-invalid`. */
 export function parseFallbackPorts(text: string): FallbackPorts {
   const entries = splitEntries(text);
   const listed = entries
-    .filter((entry) => entry !== "ssh" && entry !== "none")
+    .filter((entry) => entry !== "ssh")
     .map((entry) => {
       const { peer, protocol, ports } = trafficOf(parseEntry("fallback-ports", entry));
       if (peer === undefined && protocolHasPorts(protocol) && ports.length > 0)

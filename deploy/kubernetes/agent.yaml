@@ -59,12 +59,13 @@ spec:
               valueFrom: { fieldRef: { fieldPath: spec.nodeName } }
             - name: RINGWALL_POD_NAMESPACE
               valueFrom: { fieldRef: { fieldPath: metadata.namespace } }
-            - { name: RINGWALL_ALWAYS_ACCEPT, value: "tcp/22,tcp/10250,tcp/6443,tcp/2379,tcp/2380" }
+            - { name: RINGWALL_ALWAYS_ACCEPT, value: "" }
             - { name: RINGWALL_BACKEND, value: "nftables" }
             - { name: RINGWALL_DNS_GRACE, value: "10m" }
             - { name: RINGWALL_DNS_OBSERVE, value: "no" }
             - { name: RINGWALL_DNS_RESOLVERS, value: "auto" }
             - { name: RINGWALL_EXEMPT_NAMESPACES, value: "ringwall,kube-system" }
+            - { name: RINGWALL_FALLBACK_PORTS, value: "ssh,tcp/10250,tcp/6443,tcp/2379,tcp/2380" }
             - { name: RINGWALL_HTTP_HOST, value: "127.0.0.1" }
             - { name: RINGWALL_HTTP_PORT, value: "18088" }
             - { name: RINGWALL_JOIN, value: "/etc/ringwall/join/line" }
@@ -96,6 +97,7 @@ spec:
             - { name: state, mountPath: /var/lib/ringwall }
             - { name: run, mountPath: /run/ringwall }
             - { name: join, mountPath: /etc/ringwall/join, readOnly: true }
+            - { name: cgroups, mountPath: /node/cgroup, readOnly: true }
             - { name: nri, mountPath: /var/run/nri, readOnly: true }
       volumes:
         - name: state
@@ -113,6 +115,9 @@ spec:
               - secret: { name: ringwall-join, optional: true }
               # Proves to the registrar which node this pod runs on.
               - serviceAccountToken: { path: pod-token, audience: ringwall, expirationSeconds: 600 }
+        # Shows which listening sockets are sshd's.
+        - name: cgroups
+          hostPath: { path: /sys/fs/cgroup }
         # Mount the directory, because the runtime recreates its socket when it restarts.
         - name: nri
           hostPath: { path: "/var/run/nri", type: DirectoryOrCreate }

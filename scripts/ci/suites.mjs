@@ -303,7 +303,7 @@ export const SUITES = [
           "openssh-client",
           "jq",
         ],
-        servers: ["cloud-init"],
+        servers: ["cloud-init", "openssh-server"],
         timeoutMinutes: 20,
       },
     ],

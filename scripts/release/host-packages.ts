@@ -76,6 +76,10 @@ function buildTree(options: HostPackageOptions): HostTree {
   keepOnlyKoffiFor(process.arch, home);
   copyNodeRuntime(node, join(home, "node"), `${HOME}/node`);
   cpSync(join(root, "scripts/release/ringwall.sh"), join(home, "bin/ringwall"));
+  cpSync(
+    join(root, "deploy/systemd/upgrade-settings.sh"),
+    join(home, "systemd/upgrade-settings.sh"),
+  );
   cpSync(natsServer, join(home, "bin/nats-server"), { dereference: true });
   writeFileSync(
     join(home, "NOTICE"),

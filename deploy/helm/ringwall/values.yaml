@@ -113,8 +113,10 @@ agent:
     configDirectory: /etc/cni/net.d
     # Default: /opt/cni/bin, or /home/kubernetes/bin on GKE.
     binDirectory: ""
-  # Ports that stay open on every node: SSH, the kubelet, the API server and etcd.
-  alwaysAccept: [tcp/22, tcp/10250, tcp/6443, tcp/2379, tcp/2380]
+  # Ports that stay open on a node until a rule lists or denies them: sshd, the kubelet, the API server and etcd.
+  fallbackPorts: [ssh, tcp/10250, tcp/6443, tcp/2379, tcp/2380]
+  # What no rule can deny on a node, not even a quarantine, such as tcp/22@10.0.0.0/24.
+  alwaysAccept: []
   # Rules by domain name: see docs/policies/domain-names.md.
   dns:
     # The trusted resolvers, as clients dial them. auto is the kubelet's clusterDNS, which covers

@@ -171,7 +171,7 @@ kernelSuite("a host's fallback", () => {
     });
     await enforce(policy());
     for (const machine of [bastion, other]) await hold(machine, "session");
-    await enforce(quarantined(enforced([])));
+    await enforce(quarantined(enforced([]), "node"));
     await expectDenied(...calls(other, host).slice(0, 1), ...lookups(host, other));
     expect(await other.peer.echo("session")).toBe("silent");
     await expectOpen(...calls(bastion, host), ...lookups(host, bastion));

@@ -1,12 +1,20 @@
 {{- $agent := .Values.agent }}
 {{- $usesNri := has $agent.pods (list "auto" "nri") }}
+{{- /* With --reuse-values, the values are those of 0.8.0: they lack fallbackPorts, and have its default in alwaysAccept. */}}
+{{- $accepted := $agent.alwaysAccept }}
+{{- $fallback := $agent.fallbackPorts | default list }}
+{{- if eq (join "," $accepted) "tcp/22,tcp/10250,tcp/6443,tcp/2379,tcp/2380" }}
+{{- if not (hasKey $agent "fallbackPorts") }}{{ $fallback = prepend (rest $accepted) "ssh" }}{{ end }}
+{{- $accepted = list }}
+{{- end }}
 {{- $env := dict
   "RINGWALL_BACKEND" "nftables"
   "RINGWALL_STATE_DIR" "/var/lib/ringwall"
   "RINGWALL_NATS_URL" (include "ringwall.natsUrl" .)
   "RINGWALL_JOIN" "/etc/ringwall/join/line"
   "RINGWALL_POD_TOKEN" "/etc/ringwall/join/pod-token"
-  "RINGWALL_ALWAYS_ACCEPT" (join "," $agent.alwaysAccept)
+  "RINGWALL_FALLBACK_PORTS" (join "," $fallback)
+  "RINGWALL_ALWAYS_ACCEPT" (join "," $accepted)
   "RINGWALL_DNS_RESOLVERS" (($agent.dns).resolvers | default (list "auto") | join ",")
   "RINGWALL_DNS_GRACE" (($agent.dns).grace | default "10m")
   "RINGWALL_DNS_OBSERVE" (($agent.dns).observe | default false | ternary "yes" "no")
@@ -75,6 +83,7 @@ spec:
             - { name: state, mountPath: /var/lib/ringwall }
             - { name: run, mountPath: /run/ringwall }
             - { name: join, mountPath: /etc/ringwall/join, readOnly: true }
+            - { name: cgroups, mountPath: /node/cgroup, readOnly: true }
             {{- if $usesNri }}
             - { name: nri, mountPath: /var/run/nri, readOnly: true }
             {{- end }}
@@ -98,6 +107,9 @@ spec:
               - secret: { name: ringwall-join, optional: true }
               # Proves to the registrar which node this pod runs on.
               - serviceAccountToken: { path: pod-token, audience: ringwall, expirationSeconds: 600 }
+        # Shows which listening sockets are sshd's.
+        - name: cgroups
+          hostPath: { path: /sys/fs/cgroup }
         {{- if $usesNri }}
         # Mount the directory, because the runtime recreates its socket when it restarts.
         - name: nri

@@ -5,6 +5,9 @@
 # Remove the entries that your cluster does not use. These are inbound rules. If you give
 # nodes outbound rules, allow the same traffic there.
 #
+# The API server, the kubelet and etcd are fallback ports, which stay open until a rule lists
+# them. node-fallback-ports.yaml has rules for those.
+#
 # A new node matches these peers only once it has joined. If it reaches NATS through a tunnel or a
 # BGP route, it also needs the ruleset `kubernetes-new-nodes` of docs/kubernetes/overview.md.
 kind: Ruleset
@@ -40,14 +43,6 @@ rules:
       - protocol: tcp
         ports: ["10256", "4240"]
       - protocol: icmp
-  - name: api-server
-    peers:
-      - workloads:
-          kubernetes.io/role/node: ["true"]
-      - workloads: kubernetes.io/namespace=*
-    entries:
-      - protocol: tcp
-        ports: ["6443"]
   - name: rke2-supervisor
     description: RKE2's supervisor API. A node calls it before it joins, so add your nodes' network as a peer.
     peers:
@@ -65,27 +60,3 @@ rules:
         ports: ["53"]
       - protocol: tcp
         ports: ["53"]
-  - name: kubelet
-    description: For the API server and metrics-server
-    peers:
-      - workloads:
-          kubernetes.io/role/node: ["true"]
-      - workloads:
-          kubernetes.io/namespace: [kube-system]
-    entries:
-      - protocol: tcp
-        ports: ["10250"]
----
-kind: Ruleset
-name: kubernetes-etcd
-description: etcd, between control plane nodes
-scope:
-  kubernetes.io/node/node-role.kubernetes.io/control-plane: ["true"]
-rules:
-  - name: etcd
-    peers:
-      - workloads:
-          kubernetes.io/node/node-role.kubernetes.io/control-plane: ["true"]
-    entries:
-      - protocol: tcp
-        ports: ["2379-2380"]

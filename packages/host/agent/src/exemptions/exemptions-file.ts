@@ -3,6 +3,7 @@ import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { parseIp } from "@ringwall/addresses";
 import { replaceFile } from "@ringwall/files";
+import { parseAlwaysAccept } from "@ringwall/nftables";
 
 const FILE = "exemptions.json";
 
@@ -30,8 +31,7 @@ export async function readStoredExemptions(
     const isValid =
       resolvers.every((each: string) => parseIp(each) !== undefined) &&
       sshPorts.every((port: number) => Number.isInteger(port) && port > 0 && port <= 65_535) &&
-      (limit === undefined ||
-        [limit.setting, limit.open].every((each) => typeof each === "string"));
+      (limit === undefined || (typeof limit.setting === "string" && parseAlwaysAccept(limit.open)));
     return isValid ? { resolvers, sshPorts, limit } : undefined;
   } catch {
     return undefined;

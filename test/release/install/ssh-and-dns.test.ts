@@ -71,7 +71,7 @@ describe.skipIf(MISSING.length > 0)("SSH and DNS on a host that has upgraded fro
     const repeat = (script: string) => `while sleep 0.1; do ${script}; done`;
     await server.run(`
       systemd-run -u session -E HOME -p StandardOutput=file:/root/session ${ssh(OTHER)} '${repeat("echo")}'
-      systemd-run -p StandardOutput=file:/root/calls \\
+      systemd-run -u calls -p StandardOutput=file:/root/calls \\
         bash -c '${repeat(`timeout 20 cat </dev/tcp/${HOST}/443 || echo failed`)}'`);
     await host.run(`systemd-run bash -c '${repeat(`${LOOK_UP} || touch /root/failed`)}'
       : </dev/tcp/${OTHER}/53`);
@@ -81,7 +81,7 @@ describe.skipIf(MISSING.length > 0)("SSH and DNS on a host that has upgraded fro
     await reported(site, "fallback", "tcp/22");
     await reported(site, "always_accept", "");
     for (const file of ["session", "calls"]) await expectGrowing(file);
-    await server.run(`! grep failed calls && ${ssh(OTHER)} true`);
+    await server.run(`systemctl stop calls; ! grep failed calls && ${ssh(OTHER)} true`);
     await host.run("test ! -e failed");
     await site.expectEnforced();
   });
@@ -133,7 +133,7 @@ describe.skipIf(MISSING.length > 0)("SSH and DNS on a host that has upgraded fro
   it("an agent that starts before DHCP and sshd keeps both, and then follows DHCP", async () => {
     await host.run("systemctl enable ringwall-agent; rm /etc/resolv.conf");
     await host.reboot();
-    await host.waitFor("journalctl -u ringwall-agent | grep -i connected");
+    await host.waitFor("ss -Htn state established 'dport = 4222' | grep .");
     await host.run(
       `: </dev/tcp/${OTHER}/53; nft list table inet ringwall | grep 'dport 2222.*fallback'`,
     );

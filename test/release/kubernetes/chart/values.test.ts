@@ -75,6 +75,12 @@ const CASES: readonly Case[] = [
     ["/opt/cni"],
   ],
   ["setup.enabled=true,agent.bootGate=false", [], ["BOOT_GATE", "/cni", "node-bin"]],
+  [
+    "agent.pods=auto",
+    ['FALLBACK_PORTS, value: "ssh,tcp/10250,tcp/6443,tcp/2379,tcp/2380"', 'ACCEPT, value: ""'],
+  ],
+  ["agent.fallbackPorts={ssh}", ['FALLBACK_PORTS, value: "ssh"', 'ACCEPT, value: ""']],
+  ["agent.alwaysAccept={tcp/22@10.0.0.0/24}", ['ACCEPT, value: "tcp/22@10.0.0.0/24"']],
   ["agent.bootGate=true,agent.pods=off", [], ["BOOT_GATE", "/cni"]],
   ["agent.priorityClassName=", [], ["priorityClassName", "ResourceQuota"]],
 ];
@@ -94,6 +100,11 @@ describe("an upgrade with --reuse-values", () => {
   });
 
   defineValueTests(upgraded);
+
+  it("adds no fallback port to an administrator's own list", { tags: "core" }, () => {
+    const chart = renderChartIn(upgraded, ["--set", "agent.alwaysAccept={tcp/6443}"]);
+    expect(chart).toContain('FALLBACK_PORTS, value: ""');
+  });
 });
 
 function defineValueTests(folder: string): void {

@@ -14,6 +14,7 @@ export const FLAG = {
   acknowledge: 0x4,
   interrupted: 0x10,
   replace: 0x100,
+  exclusive: 0x200,
   dump: 0x300,
   create: 0x400,
   append: 0x800,

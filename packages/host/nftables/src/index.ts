@@ -1,5 +1,6 @@
 export * from "./conntrack/index.ts";
 export type { DriftFindings } from "./driver/drift-check.ts";
+export { FlushGuard } from "./driver/flush-guard.ts";
 export type { NftLister } from "./driver/nftables-lister.ts";
 export type { NftResponse } from "./driver/nftables-session.ts";
 export * from "./driver/refusal-classifier.ts";
@@ -53,6 +54,7 @@ export {
   GUEST_LABELS,
   HANDSHAKE_SEEN,
   LEFT_TO_GUEST,
+  MET_LABELS,
   OWN_ENDPOINT_LABELS,
   REDIRECTED_HERE,
   REPLY_LABELS,
@@ -66,6 +68,7 @@ export {
   TO_RESOLVER,
   TO_SERVICE,
   WAS_EVALUATED,
+  WAS_SENT,
 } from "./rules/conntrack-labels.ts";
 export {
   BRIDGE_ESSENTIAL,
@@ -110,6 +113,7 @@ export {
   type Transaction,
 } from "./table/commands.ts";
 export { findDifferences, matchesModel } from "./table/compare.ts";
+export * from "./table/guard.ts";
 export {
   commentOf,
   isJsonObject,

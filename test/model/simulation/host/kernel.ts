@@ -63,8 +63,9 @@ export class Kernel {
   /** Simulates `nft -f`, or `nft -c -f` if `check` is true. The script is applied atomically. */
   run(script: string, check: boolean): NftAnswer {
     if (this.trouble !== undefined) return answer("ENOMEM");
-    // This kernel has every option that the agent probes for.
-    if (check && script.startsWith("table inet ringwall_probe ")) return answer(undefined);
+    // This kernel has one table, and so no flush guard, like Linux 5.10. It has every other option.
+    if (check && script.startsWith("table inet ringwall_probe "))
+      return answer(script.includes("flags owner;") ? "EOPNOTSUPP" : undefined);
     // Only a check may declare the table dormant.
     const text = check ? script.replace(" flags dormant;", "") : script;
     return answer(this.#transact(() => afterScript(this.#table, text), check));

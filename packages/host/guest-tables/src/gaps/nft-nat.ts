@@ -4,6 +4,7 @@ import { TABLE } from "@ringwall/host-table";
 import {
   GUEST_HOOKS,
   GUEST_TABLE,
+  isGuardTable,
   isJsonObject,
   lastListing,
   readGeneration,
@@ -49,7 +50,7 @@ export async function readNftHooks(nft: readonly string[], run: RunListing): Pro
   const { items: chains } = await list(nft, run, "chain", "list chains");
   return chains
     .filter(({ type, hook }) => type === "nat" && hook === "postrouting")
-    .filter(({ family, table }) => `${family} ${table}` !== TABLE)
+    .filter(({ family, table }) => `${family} ${table}` !== TABLE && !isGuardTable(String(table)))
     .filter(
       ({ family, table, name }) => `${family} ${table}` !== GUEST_TABLE || name !== ROUTED_CHAIN,
     )

@@ -17,6 +17,7 @@ import {
   joinRule,
   LABEL_BEFORE_NAT,
   LABEL_HANDSHAKE,
+  MET_LABELS,
   regularChain,
   TO_GUEST,
   TO_RESOLVER,
@@ -149,6 +150,7 @@ function dispatchRules(
   const neverReplies = direction === "outbound" ? FROM_DHCP_CLIENT : [];
   return [
     settledRule(direction),
+    `ct status & confirmed == 0 ${MET_LABELS[direction].set} comment "flush guard"`,
     ...checks,
     ...neverReplies.map((match) => `${match} goto dhcp_client comment "DHCP"`),
     ...(direction === "outbound" ? [LABEL_HANDSHAKE] : []),
@@ -228,13 +230,14 @@ function unboundRules(direction: Direction, perimeter: Perimeter): string[] {
 }
 
 /** Keeps the always-accept ports open to other machines, even if a guest network includes their addresses. */
-function rescueRules({ closedNetworks, alwaysAccept = [] }: Perimeter): string[] {
+export function rescueRules({ closedNetworks, alwaysAccept = [] }: Perimeter): string[] {
   return (closedNetworks.length === 0 ? [] : alwaysAccept)
     .flatMap(exemptionMatches)
     .map((match) => joinRule(match, `jump ${OUTSIDE_CHAIN} comment "always accept"`));
 }
 
-function outsideChain({ uplinks, outerBridges = [] }: Perimeter): Chain {
+/** Returns the chain to which `rescueRules` jump. */
+export function outsideChain({ uplinks, outerBridges = [] }: Perimeter): Chain {
   return regularChain(OUTSIDE_CHAIN, [
     ...FAMILIES.map((family) => `${boundMatch(family, "saddr")} return comment "guest"`),
     ...[...uplinks, ...outerBridges].map((name) => `iifname "${name}" accept comment "uplink"`),

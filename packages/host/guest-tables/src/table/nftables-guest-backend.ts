@@ -18,6 +18,8 @@ import {
 import {
   Conntrack,
   type DriftFindings,
+  FlushGuard,
+  GUARD_TABLES,
   GUEST_TABLE,
   type NftResponse,
   NO_DRIFT,
@@ -55,6 +57,7 @@ import {
   type TableOptions,
 } from "./compile-table.ts";
 import { ContainerSurvey } from "./container-survey.ts";
+import { compileGuestGuard } from "./flush-guard.ts";
 import { FormerConnections } from "./former-connections.ts";
 import { describeFoundTable } from "./found-table.ts";
 import { hostOptions, needsSurvey } from "./host-options.ts";
@@ -80,6 +83,7 @@ export class NftablesGuestBackend implements GuestBackend {
   readonly #read: ReadHostFile;
   readonly #network: NetworkReader;
   readonly #driver: PolicyDriver<CompiledTable>;
+  readonly #guard: FlushGuard;
   readonly #ports: PortGuard;
   readonly #sources: SourceChecks;
   readonly #router: GuestRouter;
@@ -96,6 +100,7 @@ export class NftablesGuestBackend implements GuestBackend {
   #linkIndexes: ReadonlySet<number> | undefined;
   /** The table that was installed last. */
   #table: CompiledTable | undefined;
+  #guardTable: Table | undefined;
 
   constructor(options: NftablesGuestBackendOptions) {
     this.#options = options;
@@ -107,6 +112,8 @@ export class NftablesGuestBackend implements GuestBackend {
     );
     const { nft = ["nft"], conntrack = new Conntrack(nft), warn } = options;
     this.#conntrack = conntrack;
+    const { kernel } = this.#driver;
+    this.#guard = new FlushGuard({ table: GUARD_TABLES.guests, nft, kernel, warn });
     this.#router = new GuestRouter({ nft, conntrack, warn, driver: this.#driver });
     this.ownHostCalls = this.#router.ownHostCalls;
     const commandOf = (program: string) => [...nft.slice(0, -1), program];
@@ -129,7 +136,7 @@ export class NftablesGuestBackend implements GuestBackend {
       directory: options.directory,
       nft,
       acceptsBridgeTable,
-      kernel: this.#driver.kernel,
+      kernel,
     });
     this.deferred = [
       deferredOperation(
@@ -141,6 +148,7 @@ export class NftablesGuestBackend implements GuestBackend {
         async () => this.#table && this.#endReleased(this.#table.source),
       ),
       this.#ports,
+      this.#guard,
       ...this.#router.deferred,
     ];
   }
@@ -173,7 +181,11 @@ export class NftablesGuestBackend implements GuestBackend {
     if (isCompiled) await this.#endReleased(source, before?.source);
     await this.#connections.prepare(table.bindings);
     const update = this.#driver.installed === before ? plan.update : undefined;
-    const { ok, errorText } = await this.#driver.install(table, update);
+    const { ok, errorText } = await this.#driver.install(table, update).catch(async (thrown) => {
+      // The table may be missing, and then the guard must not hold a guest that is no longer enforced.
+      await this.#guard.followIfHeld(compileGuestGuard(table));
+      throw thrown;
+    });
     if (!ok) {
       const refused = await this.#classifier.confirm(errorText, () => this.#findRejected(source));
       return new Map(refused.map(({ digest, detail }) => [digest, detail]));
@@ -181,6 +193,7 @@ export class NftablesGuestBackend implements GuestBackend {
     // A body that was already installed says nothing about a refused one of the same shape.
     for (const body of this.#newBodies(source)) this.#classifier.recordAccepted(shapeOf(body));
     this.#table = table;
+    if (isCompiled) this.#guardTable = compileGuestGuard(table);
     const guests = portGuests(table.bindings, table.perimeter.bridges);
     // The port table opens a container's address, which must be free of former connections by then.
     if (isCompiled) await this.#connections.update(table.bindings);
@@ -191,6 +204,7 @@ export class NftablesGuestBackend implements GuestBackend {
       others: this.#sources.othersOf(table),
     });
     if (isCompiled) await this.#router.follow(table);
+    await this.#guard.follow(this.#guardTable);
     await allowContainerHairpins(source, this.#network.netns);
     // This table leaves a subnet to the port table only once that is in the kernel.
     const isGuardedNow = (subnet: string) =>
@@ -330,7 +344,8 @@ export class NftablesGuestBackend implements GuestBackend {
   }
 
   watch(changed: TableListener): () => void {
-    const stops = [this.#driver, this.#ports, this.#containers].map((each) => each.watch(changed));
+    const watched = [this.#driver, this.#ports, this.#containers];
+    const stops = [...watched.map((each) => each.watch(changed)), this.#guard.activate()];
     return () => {
       for (const stop of stops) stop();
     };
@@ -339,6 +354,7 @@ export class NftablesGuestBackend implements GuestBackend {
   async remove(): Promise<void> {
     this.#table = undefined;
     this.#connections = undefined;
+    await this.#guard.follow(undefined);
     await this.#driver.remove();
     await this.#ports.remove();
     await this.#sources.remove();
@@ -349,6 +365,7 @@ export class NftablesGuestBackend implements GuestBackend {
 
   /** Stops the backend's nft processes. The installed rules stay. */
   close(): void {
+    this.#guard.close();
     this.#driver.close();
     this.#ports.close();
     this.#containers.close();

@@ -148,6 +148,7 @@ async function checkNftStatements(): Promise<Check> {
 
 const CASUALTIES: Readonly<Record<Casualty, string>> = {
   firewall: "no policy can be installed",
+  "flush guard": "another program's flush opens this host until the agent has repaired it",
   "source checks": "rules name this host's addresses instead, and guests can forge theirs",
   routes: "calls through routes fail",
   "own endpoints": "routes cannot use this host's own published or redirected ports",

@@ -3,7 +3,13 @@ import { type OwnAddresses, withOwnAddresses } from "./own-addresses.ts";
 
 /** What does not work without an option. `firewall` means that no table loads. */
 export type Casualty =
-  "firewall" | "source checks" | "routes" | "own endpoints" | "steady sockets" | "logging";
+  | "firewall"
+  | "flush guard"
+  | "source checks"
+  | "routes"
+  | "own endpoints"
+  | "steady sockets"
+  | "logging";
 
 export interface KernelOption {
   readonly name: string;
@@ -13,6 +19,8 @@ export interface KernelOption {
   readonly unquoted?: RegExp;
   /** The contents of a chain that only this option decides. */
   readonly probe: string;
+  /** The table flag of a probe without a hook. Kernels and nft reject an unknown one in several ways. */
+  readonly tableFlag?: string;
   readonly casualty: Casualty;
   /** Set if recent kernels forbid it in a user namespace. */
   readonly mayBeForbidden?: true;
@@ -43,6 +51,15 @@ const logging = (name: string, probe: string): KernelOption => ({
   casualty: "logging",
   replace: (line) => instead(line, "continue"),
 });
+
+/** Tables that belong to a socket. */
+export const OWNER_OPTION: KernelOption = {
+  name: "`flags owner` (Linux 5.12, nft 0.9.9)",
+  line: /\bflags owner\b/,
+  probe: "accept",
+  tableFlag: "owner",
+  casualty: "flush guard",
+};
 
 export const KERNEL_OPTIONS: readonly KernelOption[] = [
   { name: "CONFIG_NFT_CT", line: /\bct \w/, probe: "ct state new", casualty: "firewall" },
@@ -118,4 +135,5 @@ export const KERNEL_OPTIONS: readonly KernelOption[] = [
     casualty: "routes",
     replace: (line) => [line.replace(/reject with (tcp reset|icmpx type \S+)/, "drop")],
   },
+  OWNER_OPTION,
 ];

@@ -30,6 +30,14 @@ export class KernelSupport {
     return this.#missing;
   }
 
+  /** Probes an option that no script reveals. Rejects like `runNft`, or if nft accepts no table at all. */
+  async has(option: KernelOption): Promise<boolean> {
+    await this.#probe(option);
+    const isPresent = this.#isPresent.get(option);
+    if (isPresent !== undefined) return isPresent;
+    throw new AgentError("backend-unavailable", `nft cannot probe for ${option.name}`);
+  }
+
   /** Passes the adapted script to `send`, and again whenever a refusal reveals another missing option. */
   async run(script: string, send: (script: string) => Promise<NftResponse>): Promise<NftResponse> {
     for (;;) {
@@ -53,7 +61,7 @@ export class KernelSupport {
 
   /** Replaces the lines that need a missing option. */
   adapt(script: string): string {
-    if (this.#missing.length === 0) return script;
+    if (!this.#missing.some(({ replace }) => replace)) return script;
     this.#own ??= readOwnAddresses();
     const own = this.#own;
     let lines = script.split("\n");
@@ -98,17 +106,20 @@ export class KernelSupport {
   async #probe(option: KernelOption): Promise<void> {
     if (this.#isPresent.has(option)) return;
     // The table is dormant for the reason that `checkScript` gives.
-    const check = (contents: string) =>
+    const check = (contents: string, flag = "dormant") =>
       runNft(
         this.#nft,
         ["-c", "-f", "-"],
-        `table inet ringwall_probe { flags dormant; chain probe { ${contents}; }; }\n`,
+        `table inet ringwall_probe { flags ${flag}; chain probe { ${contents}; }; }\n`,
       );
-    const answer = await check(option.probe).catch((thrown: unknown) => {
+    const answer = await check(option.probe, option.tableFlag).catch((thrown: unknown) => {
       if (!(option.mayBeForbidden && isDenial(thrown))) throw thrown;
     });
     const ok = answer?.ok === true;
-    const isRefused = answer === undefined || UNKNOWN_TO_KERNEL.test(answer.errorText);
+    const isRefused =
+      answer === undefined ||
+      option.tableFlag !== undefined ||
+      UNKNOWN_TO_KERNEL.test(answer.errorText);
     if (!ok && !(isRefused && (await check("accept")).ok)) return;
     this.#isPresent.set(option, ok);
     if (!ok) this.#missing = KERNEL_OPTIONS.filter((each) => this.#isPresent.get(each) === false);

@@ -20,8 +20,8 @@ import {
 
 const LIST_ITEM = 1;
 const DATA_VALUE = 1;
-/** An IPv6 element has 28 bytes, and the length of their list must fit into 16 bits. */
-const ELEMENTS_PER_MESSAGE = 2048;
+/** A pair of IPv6 addresses has 44 bytes, and the length of the list must fit into 16 bits. */
+const ELEMENTS_PER_MESSAGE = 1024;
 
 /** A netlink message, and the command or the part of one that it encodes. */
 interface Step {
@@ -102,8 +102,12 @@ function encodeCommand(command: Encodable): [type: number, ...attributes: Buffer
   ];
 }
 
-/** The kernel refuses a key whose length does not fit the set. */
-function encodeElement(address: string): Buffer {
-  const value = encodeAttribute(DATA_VALUE, encodeAddress(address) ?? Buffer.alloc(0));
+/** Encodes an address, or a pair such as `10.0.0.1 . 10.0.0.2`. The kernel refuses a key of the wrong length. */
+function encodeElement(element: string): Buffer {
+  const encode = (address: string): Buffer => encodeAddress(address) ?? Buffer.alloc(0);
+  const key = element.includes(" ")
+    ? Buffer.concat(element.split(" . ").map(encode))
+    : encode(element);
+  const value = encodeAttribute(DATA_VALUE, key);
   return encodeAttribute(LIST_ITEM, [encodeAttribute(ELEMENT.key, [value])]);
 }

@@ -14,12 +14,18 @@ import {
 export const MESSAGE = {
   beginBatch: 16,
   endBatch: 17,
+  newTable: 0xa00,
   getTables: 0xa01,
+  deleteTable: 0xa02,
   newChain: 0xa03,
   getChains: 0xa04,
   deleteChain: 0xa05,
+  newRule: 0xa06,
   getRules: 0xa07,
+  deleteRules: 0xa08,
+  newSet: 0xa09,
   getSets: 0xa0a,
+  deleteSet: 0xa0b,
   newElements: 0xa0c,
   getElements: 0xa0d,
   deleteElements: 0xa0e,
@@ -32,6 +38,7 @@ export const MESSAGE = {
 /** Every message about a table or its contents names the table in this attribute. */
 export const TABLE_ATTRIBUTE = 1;
 export const CHAIN = { name: 3, hook: 4, policy: 5, type: 7, flags: 10, userData: 12 } as const;
+export const SET_NAME = 2;
 export const SET = {
   flags: 3,
   keyType: 4,

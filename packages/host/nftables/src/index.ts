@@ -10,6 +10,7 @@ export { adaptVerdictMaps } from "./driver/verdict-maps.ts";
 export type { Casualty } from "./kernel/kernel-options.ts";
 export { KernelSupport } from "./kernel/kernel-support.ts";
 export { readGeneration } from "./netlink/requests.ts";
+export * from "./other-firewalls/index.ts";
 export * from "./planner/plan-reload.ts";
 export * from "./planner/plan-update.ts";
 export { needsStandIns } from "./planner/stand-ins.ts";

@@ -1,7 +1,7 @@
 /** Finds the NAT table of legacy iptables, and parses the source NAT rules that `iptables-legacy-save` prints. */
 
 import type { ReadHostFile } from "@ringwall/host-network";
-import type { Family } from "@ringwall/nftables";
+import { type Family, HARMLESS_TARGETS } from "@ringwall/nftables";
 import {
   addressMatch,
   type NatAction,
@@ -9,7 +9,7 @@ import {
   type NatMatch,
   type NatRule,
 } from "./nat-rules.ts";
-import { assumedTranslation, HARMLESS_TARGETS, NAT_TARGETS } from "./nft-nat.ts";
+import { assumedTranslation, NAT_TARGETS } from "./nft-nat.ts";
 
 /** An option, with its negation and its first value. */
 const OPTION = /(! )?(-[\w-]+)(?: ("(?:\\.|[^"\\])*"|[^\s!-]\S*))?/g;

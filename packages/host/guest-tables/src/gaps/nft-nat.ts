@@ -4,6 +4,7 @@ import { TABLE } from "@ringwall/host-table";
 import {
   GUEST_HOOKS,
   GUEST_TABLE,
+  HARMLESS_TARGETS,
   isGuardTable,
   isJsonObject,
   lastListing,
@@ -26,11 +27,6 @@ const UNKNOWN: NatMatch = { field: "unknown" };
 
 /** The iptables targets that rewrite a source address. */
 export const NAT_TARGETS: ReadonlySet<unknown> = new Set(["MASQUERADE", "SNAT", "NETMAP"]);
-
-/** The iptables targets that are known to leave it alone. */
-export const HARMLESS_TARGETS: ReadonlySet<unknown> = new Set(
-  "AUDIT CLASSIFY CONNMARK LOG MARK NFLOG SET TCPMSS TRACE".split(" "),
-);
 
 /** The nft statements that are known to leave it alone. */
 const HARMLESS_STATEMENTS = new Set(

@@ -1,0 +1,257 @@
+/** Parses the rules of other programs' firewalls. What is not known here stays in a rule, as `unknown`. */
+
+export interface Match {
+  readonly field:
+    | "input" // Names, which may end in `*`.
+    | "output"
+    | "source" // Addresses, prefixes, or ranges such as `10.0.0.1-10.0.0.9`.
+    | "destination"
+    | "destination type" // Such as `local`.
+    | "state" // Conntrack states and statuses, such as `new` and `dnat`.
+    | "family" // `ipv4` or `ipv6`.
+    | "protocol" // Names or numbers.
+    | "port" // Destination ports, or ranges such as `80-89`.
+    | "unknown";
+  readonly values: readonly string[];
+  readonly isNegated: boolean;
+}
+
+/** An `unknown` action may do anything to the packet, such as queue or translate it. */
+export type Action =
+  | { readonly kind: "accept" | "drop" | "return" | "unknown" }
+  | { readonly kind: "jump" | "goto"; readonly chain: string };
+
+export interface FirewallRule {
+  readonly matches: readonly Match[];
+  readonly action: Action;
+}
+
+/** The filter chains at two hooks, and the chains for the destination NAT of arriving packets. */
+export type HookName = "input" | "forward" | "dnat";
+
+/** A base chain, with the other chains of its table. */
+export interface FirewallHook {
+  readonly tool: "iptables" | "iptables-legacy" | "nft";
+  readonly hook: HookName;
+  readonly family: string;
+  readonly table: string;
+  readonly chain: string;
+  readonly policy: "accept" | "drop";
+  readonly chains: ReadonlyMap<string, readonly FirewallRule[]>;
+  /** Set if its table could not be listed. */
+  readonly isUnread?: true;
+}
+
+type Json = Readonly<Record<string, unknown>>;
+
+const UNKNOWN: Match = { field: "unknown", values: [], isNegated: false };
+
+/** The built-in chains of iptables that matter here, by table. */
+export const IPTABLES_HOOKS = {
+  filter: { INPUT: "input", FORWARD: "forward" },
+  nat: { PREROUTING: "dnat" },
+} as const satisfies Record<string, Record<string, HookName>>;
+
+/** An option of iptables, with its negation and its first value. */
+const OPTION = /(! )?(-[\w-]+)(?: ("(?:\\.|[^"\\])*"|[^\s!-]\S*))?/g;
+const IPTABLES_FIELDS: Readonly<Record<string, Match["field"]>> = {
+  "-i": "input",
+  "-o": "output",
+  "-s": "source",
+  "--src-range": "source",
+  "-d": "destination",
+  "--dst-range": "destination",
+  "--dst-type": "destination type",
+  "--state": "state",
+  "--ctstate": "state",
+  "-p": "protocol",
+  "--dport": "port",
+  "--dports": "port",
+};
+/** These modules match nothing without an option of their own. */
+const ALWAYS_TRUE =
+  /^(--comment .*|--physdev-is-bridged |-m (addrtype|comment|conntrack|iprange|multiport|physdev|state|tcp|udp))$/;
+const TARGETS: Readonly<Record<string, Action>> = {
+  ACCEPT: { kind: "accept" },
+  DROP: { kind: "drop" },
+  REJECT: { kind: "drop" },
+  RETURN: { kind: "return" },
+};
+/** The iptables targets after which a packet goes on to the next rule, with its addresses and ports. */
+export const HARMLESS_TARGETS: ReadonlySet<unknown> = new Set(
+  "AUDIT CLASSIFY CONNMARK LOG MARK NFLOG SET TCPMSS TRACE".split(" "),
+);
+
+/** By the kind of nft's expression, or by the protocol of a header, and by its key. */
+const NFT_FIELDS: Readonly<Record<string, Match["field"]>> = {
+  "meta iif": "input",
+  "meta iifname": "input",
+  "meta oif": "output",
+  "meta oifname": "output",
+  "meta nfproto": "family",
+  "meta l4proto": "protocol",
+  "ct state": "state",
+  "ct status": "state",
+  "ip saddr": "source",
+  "ip6 saddr": "source",
+  "ip daddr": "destination",
+  "ip6 daddr": "destination",
+  "ip protocol": "protocol",
+  "ip6 nexthdr": "protocol",
+  "tcp dport": "port",
+  "udp dport": "port",
+  "th dport": "port",
+  "fib daddr type": "destination type",
+};
+const NFT_FAMILIES: Readonly<Record<string, string>> = { ip: "ipv4", ip6: "ipv6" };
+const NFT_PROTOCOLS = new Set("ah dccp esp icmp icmpv6 igmp sctp tcp udp udplite".split(" "));
+/** The statements that neither end a rule nor decide anything. */
+const NFT_HARMLESS = new Set(["comment", "continue", "counter", "log"]);
+/** The statements that may end a rule early, but leave the packet to the next one. */
+const NFT_CONDITIONS = new Set(["ct count", "limit", "meter", "quota", "set"]);
+
+/** Parses what `iptables-save -t TABLE` prints. */
+export function parseIptables(
+  tool: FirewallHook["tool"],
+  family: string,
+  saved: string,
+  table: keyof typeof IPTABLES_HOOKS = "filter",
+): FirewallHook[] {
+  const names = new Set(Array.from(saved.matchAll(/^(?::|-A )(\S+)/gm), ([, name]) => name));
+  const chains = new Map<string, FirewallRule[]>();
+  for (const [, chain = "", line = ""] of saved.matchAll(/^-A (\S+) (.*)$/gm))
+    append(chains, chain, parseIptablesRule(line, names));
+  return Object.entries(IPTABLES_HOOKS[table]).flatMap(([chain, hook]): FirewallHook[] => {
+    const [, policy] = new RegExp(`^:${chain} (\\w+)`, "m").exec(saved) ?? [];
+    if (policy === undefined) return [];
+    const verdict = policy === "DROP" ? "drop" : "accept";
+    return [{ tool, hook, family, table, chain, policy: verdict, chains }];
+  });
+}
+
+function parseIptablesRule(line: string, chains: ReadonlySet<unknown>): FirewallRule[] {
+  const matches: Match[] = [];
+  for (const [, negation, option = "", value = ""] of line.matchAll(OPTION)) {
+    if (option === "-g") return [{ matches, action: { kind: "goto", chain: value } }];
+    if (option === "-j") {
+      if (chains.has(value)) return [{ matches, action: { kind: "jump", chain: value } }];
+      const action = TARGETS[value] ?? { kind: "unknown" };
+      return HARMLESS_TARGETS.has(value) ? [] : [{ matches, action }];
+    }
+    const isNegated = negation !== undefined;
+    if (!isNegated && ALWAYS_TRUE.test(`${option} ${value}`)) continue;
+    const field = IPTABLES_FIELDS[option];
+    matches.push(field ? { field, values: parseIptablesValues(field, value), isNegated } : UNKNOWN);
+  }
+  return [];
+}
+
+function parseIptablesValues(field: Match["field"], text: string): string[] {
+  if (field === "input" || field === "output") return [text.replace(/\+$/, "*")];
+  return (field === "port" ? text.replaceAll(":", "-") : text.toLowerCase()).split(",");
+}
+
+/** Parses what `nft --json list table` prints. A named set whose elements are not `listed` is unknown. */
+export function parseNft(listing: string, sets: "listed" | "terse" = "listed"): FirewallHook[] {
+  const items = arrayOf(objectOf(JSON.parse(listing)).nftables).map(objectOf);
+  const all = (kind: string) =>
+    items.filter((item) => kind in item).map((item) => objectOf(item[kind]));
+  const named = sets === "listed" ? [...all("set"), ...all("map")] : [];
+  const elements = new Map(named.map(({ name, elem }) => [`@${name}`, arrayOf(elem)]));
+  const chains = new Map<string, FirewallRule[]>();
+  for (const { chain, expr } of all("rule"))
+    append(chains, String(chain), parseNftRule(arrayOf(expr).map(objectOf), elements));
+  return all("chain").flatMap(({ family, table, name, policy, ...place }): FirewallHook[] => {
+    const hook = hookOf(place.hook, place.type);
+    if (hook === undefined) return [];
+    const names = { family: String(family), table: String(table), chain: String(name) };
+    return [{ tool: "nft", hook, ...names, policy: policy === "drop" ? "drop" : "accept", chains }];
+  });
+}
+
+/** Returns the hook of a chain, given nft's names of its hook and its type. */
+export function hookOf(hook: unknown, type: unknown): HookName | undefined {
+  if (type === "nat") return hook === "prerouting" ? "dnat" : undefined;
+  return hook === "input" || hook === "forward" ? hook : undefined;
+}
+
+/** Returns the program that writes a chain, if it is one that has commands of its own. */
+export function managerOf({ table, chains }: FirewallHook): "ufw" | "firewalld" | undefined {
+  // A disabled ufw leaves its chains, but empties them.
+  if (["ufw", "ufw6"].some((name) => chains.has(`${name}-before-forward`))) return "ufw";
+  return table === "firewalld" ? table : undefined;
+}
+
+type NamedSets = ReadonlyMap<unknown, readonly unknown[]>;
+
+function parseNftRule(statements: readonly Json[], sets: NamedSets): FirewallRule[] {
+  const matches: Match[] = [];
+  for (const [index, statement] of statements.entries()) {
+    const [kind = "", value] = Object.entries(statement)[0] ?? [];
+    const { key, data, target, type } = objectOf(value);
+    if (kind === "accept" || kind === "drop" || kind === "return")
+      return [{ matches, action: { kind } }];
+    if (kind === "reject") return [{ matches, action: { kind: "drop" } }];
+    if (kind === "jump" || kind === "goto")
+      return [{ matches, action: { kind, chain: String(target) } }];
+    const entries = kind === "vmap" ? elementsOf(data, sets) : undefined;
+    if (entries !== undefined) {
+      return entries.flatMap((entry) => {
+        const [element, verdict] = arrayOf(entry);
+        const match = { op: "==", left: key, right: element };
+        return parseNftRule([...statements.slice(0, index), { match }, objectOf(verdict)], sets);
+      });
+    }
+    // nft before 1.0.7 does not say whether an extension of iptables is a match, but a target comes last.
+    const isExtension = kind === "xt" && (type === "match" || index < statements.length - 1);
+    if (kind === "match") matches.push(...parseNftMatch(objectOf(value), sets));
+    else if (isExtension || NFT_CONDITIONS.has(kind)) matches.push(UNKNOWN);
+    else if (!NFT_HARMLESS.has(kind)) return [{ matches, action: { kind: "unknown" } }];
+  }
+  return [];
+}
+
+/** A match on a header also requires that header. */
+function parseNftMatch({ left, op, right }: Json, sets: NamedSets): Match[] {
+  const [kind = "", expression] = Object.entries(objectOf(left))[0] ?? [];
+  const { protocol, field: header, key, flags, result } = objectOf(expression);
+  const name = kind === "payload" ? String(protocol) : kind;
+  const implied = (field: Match["field"], value: string | undefined): Match[] =>
+    value === undefined ? [] : [{ field, values: [value], isNegated: false }];
+  const field = NFT_FIELDS[`${name} ${header ?? key ?? `${flags} ${result}`}`];
+  const elements = op === "==" || op === "!=" || op === "in" ? elementsOf(right, sets) : undefined;
+  return [
+    ...implied("family", NFT_FAMILIES[name]),
+    ...implied("protocol", NFT_PROTOCOLS.has(name) ? name : undefined),
+    field && elements ? { field, values: elements.map(textOf), isNegated: op === "!=" } : UNKNOWN,
+  ];
+}
+
+function elementsOf(value: unknown, sets: NamedSets): readonly unknown[] | undefined {
+  if (typeof value === "string" && value.startsWith("@")) return sets.get(value);
+  return [objectOf(value).set ?? value].flat();
+}
+
+function textOf(element: unknown): string {
+  const { elem, prefix, range } = objectOf(element);
+  if (elem !== undefined) return textOf(objectOf(elem).val);
+  if (prefix !== undefined) return `${objectOf(prefix).addr}/${objectOf(prefix).len}`;
+  return Array.isArray(range) ? range.join("-") : String(element);
+}
+
+function append(
+  chains: Map<string, FirewallRule[]>,
+  chain: string,
+  rules: readonly FirewallRule[],
+): void {
+  if (!chains.has(chain)) chains.set(chain, []);
+  for (const rule of rules) chains.get(chain)?.push(rule);
+}
+
+function objectOf(value: unknown): Json {
+  return typeof value === "object" && value !== null ? { ...value } : {};
+}
+
+function arrayOf(value: unknown): readonly unknown[] {
+  return Array.isArray(value) ? value : [];
+}

@@ -23,6 +23,7 @@ export async function readBackendOptions(
       | "guestAddresses"
       | "ownAddresses"
       | "ownHostCalls"
+      | "exemptCalls"
       | "isNode"
       | "warn"
       | "names"

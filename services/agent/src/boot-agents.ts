@@ -79,6 +79,7 @@ export async function bootAgents(
     guestAddresses: () => guests?.enforcer.table?.bindings.keys() ?? [],
     ownAddresses: createOwnAddressReader(own),
     ownHostCalls: deps.ownHostCalls,
+    exemptCalls: () => findExemptCalls(guests?.enforcer.table),
     isNode: deps.isNode,
     names,
   };
@@ -107,7 +108,7 @@ export async function bootAgents(
     agent: { uid: parts.agent.uid, ports: parts.agent.ports },
     hasGuests: parts.hasGuests,
     isNode: parts.isNode,
-    exemptCalls: () => findExemptCalls(guests?.enforcer.table),
+    exemptCalls: parts.exemptCalls,
     names,
     nft: [own.nft],
     exact: parsePrefixes(own.flowExact),

@@ -46,9 +46,9 @@ export const AGENT_OPTIONS = ownOptions("RINGWALL_", {
     "log limit for packets that no rule allows, per second; 0 disables logging",
   ),
   cutEstablished: choice(
-    "no",
+    "yes",
     ["yes", "no"],
-    "yes: cut established connections that a new policy does not allow, and reset those of TCP",
+    "no: keep the open connections that a new policy denies, to drain them by hand",
   ),
   driftIntervalMs: count(
     DRIFT_MS,

@@ -384,6 +384,7 @@ export class AgentProcess {
       directory: stateDir,
       nft: [nft],
       logPerSecond,
+      cutEstablished: this.#options.own.cutEstablished === "yes",
       get alwaysAccept() {
         return exemptions.rescuePorts;
       },

@@ -7,6 +7,7 @@ import type { Canonical } from "@ringwall/rendered";
 import type { WorkloadPolicy } from "@ringwall/wire";
 import { Namespace } from "../lab/namespace.ts";
 import { attachGuest } from "../lab/routed-guest.ts";
+import { socketsOf } from "./sockets.ts";
 
 /** Options of `Machine.add`. */
 export interface MachineOptions {
@@ -41,6 +42,7 @@ export class Machine extends Namespace implements AsyncDisposable {
       compile: {},
       nft: inNetns(host.netns, [...(options.launcher ?? []), "nft"]),
       localAddresses: () => options.addresses.map((address) => address.split("/")[0] ?? ""),
+      sockets: () => socketsOf(host.netns),
       ...options.backend,
     });
     return new Machine(host, peer, backend, directory);

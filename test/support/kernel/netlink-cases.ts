@@ -10,7 +10,7 @@ import {
   turnOnHairpin,
 } from "@ringwall/host-network";
 import { netnsOf, sendSyn } from "@ringwall/netlink";
-import { CONNTRACK_STATUS, Conntrack, L4, TCP_STATE } from "@ringwall/nftables";
+import { CONNTRACK_STATUS, Conntrack, HOST_LABELS, hasLabel } from "@ringwall/nftables";
 
 async function sh(nft: readonly string[], ...lines: readonly string[]): Promise<string> {
   const [binary = "sh", ...args] = [...nft.slice(0, -1), "sh", "-e"];
@@ -33,15 +33,31 @@ export async function changesConnections(nft: readonly string[]): Promise<void> 
   const list = (filter = {}) =>
     conntrack.list(filter, ({ original }) => /^(10\.7\.0\.|fd07::)1$/.test(original.source));
   assert.equal((await list({ status: CONNTRACK_STATUS.seenReply })).length, 1);
-  await conntrack.invalidate(await list({ protocol: L4.tcp }));
-  const states = (await list({ protocol: L4.tcp })).map(({ tcpState }) => tcpState);
-  assert.deepEqual(states, [TCP_STATE.synSent, TCP_STATE.synSent]);
   const entries = await list();
   assert.equal(entries.length, 4);
   // The second deletion of each finds nothing.
   await conntrack.delete([...entries, ...entries]);
   assert.deepEqual(await list(), []);
   assert.match(await sh(nft, "conntrack -D -s 10.7.0.9"), /^udp /);
+  await removesLabels(nft, conntrack);
+}
+
+async function removesLabels(nft: readonly string[], conntrack: Conntrack): Promise<void> {
+  const { inbound, outbound } = HOST_LABELS;
+  const rules = [inbound, outbound].map(({ set }) => `udp dport 77 ${set};`).join(" ");
+  await sh(
+    nft,
+    "ip link set lo up",
+    `nft 'table inet labels { chain c { type filter hook output priority 0; ${rules} }; }'`,
+    "bash -c 'echo > /dev/udp/127.0.0.1/77'",
+  );
+  const list = () => conntrack.list({}, ({ original }) => original.destinationPort === 77);
+  await conntrack.unlabel(await list(), [inbound]);
+  const labels = (await list()).map((entry) =>
+    [inbound, outbound].map((each) => hasLabel(entry, each)),
+  );
+  assert.deepEqual(labels, [[false, true]]);
+  await sh(nft, "nft delete table inet labels");
 }
 
 export async function changesLinks(nft: readonly string[]): Promise<void> {

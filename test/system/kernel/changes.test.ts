@@ -46,16 +46,13 @@ kernelSuite("a policy change", () => {
     server = await Machine.add(lab, "server", {
       addresses: ["10.1.0.1/16", "fd00:1::1/64"],
       ports,
+      backend: { cutEstablished: false },
     });
     cutter = await Machine.add(lab, "cutter", {
       addresses: ["10.1.0.9/16", "fd00:1::9/64"],
       ports,
       launcher: WITHOUT_RESETS,
-      backend: {
-        cutEstablished: true,
-        listening: () => Promise.resolve(new Set([80, 7000])),
-        compile: { alwaysAccept: [{ protocol: "tcp", port: 22 }] },
-      },
+      backend: { compile: { alwaysAccept: [{ protocol: "tcp", port: 22 }] } },
     });
     // On most hosts, other software also enables conntrack and uses its labels.
     await server.nft(`table inet others {
@@ -73,7 +70,7 @@ kernelSuite("a policy change", () => {
   const to = (machine: Machine, port: number, family: 4 | 6 = 4) =>
     ({ protocol: "tcp", address: machine.address(family), port }) as const;
 
-  it("leaves established connections open when it forbids them", { tags: "core" }, async () => {
+  it("leaves established connections open if the host is to be drained by hand", async () => {
     await server.enforce(enforced([{ to: "tcp 80", from: [friend.cidr()] }]));
     await friend.peer.hold("old", to(server, 80));
     await server.enforce(enforced([]));
@@ -82,7 +79,7 @@ kernelSuite("a policy change", () => {
   });
 
   for (const family of [4, 6] as const) {
-    it(`cuts only the forbidden established IPv${family} flows with cutEstablished`, {
+    it(`cuts only the forbidden established IPv${family} flows, also without resets`, {
       tags: family === 4 ? "core" : [],
     }, async () => {
       const from = [friend.cidr(family), other.cidr(family)];
@@ -94,7 +91,6 @@ kernelSuite("a policy change", () => {
       expect(await friend.peer.echo(`kept${family}`, ANSWER_MS)).toBe("open");
       expect(await other.peer.echo(`rescue${family}`, ANSWER_MS)).toBe("open");
       expect(await other.peer.echo(`cut${family}`)).toBe("silent");
-      expect(await cutter.packets("cut off")).toBeGreaterThan(0);
       await cutter.enforce(enforced([{ to: "tcp 80", from }]));
       expect(await other.peer.try(to(cutter, 80, family), ANSWER_MS)).toBe("open");
     });
@@ -140,7 +136,7 @@ kernelSuite("a policy change", () => {
   });
 
   it.each([
-    ["the kernel had forgotten what was cut off", "flush set inet ringwall cut4"],
+    ["somebody had emptied a chain", "flush chain inet ringwall input"],
     ["somebody had flushed all rules", "flush ruleset"],
   ])("keeps a flow cut off after %s", async (_, script) => {
     const closed = enforced([{ to: "tcp 80", from: [friend.cidr()] }]);
@@ -156,8 +152,6 @@ kernelSuite("a policy change", () => {
   it("cuts off a flow that is older than the host's first rules", async () => {
     const old = await Machine.add(lab, "old", {
       addresses: ["10.1.0.20/16"],
-      launcher: WITHOUT_RESETS,
-      backend: { cutEstablished: true, listening: () => Promise.resolve(new Set([7000])) },
     });
     const [ip = "ip", ...args] = inNetns(old.host.netns, [process.execPath, "-e", TALKER]);
     const talker = spawn(ip, args, { stdio: ["ignore", "pipe", "inherit"] });
@@ -166,11 +160,9 @@ kernelSuite("a policy change", () => {
       await heard.next();
       await other.peer.hold("older", { protocol: "tcp", address: old.address(), port: 7000 });
       await old.enforce(enforced([]));
-      await old.enforce(enforced([{ to: "tcp 80", from: [friend.cidr()] }]));
-      await other.peer.echo("older");
-      await other.peer.echo("older");
-      const counted = await old.packets("cut off");
-      expect(counted).toBeGreaterThan(0);
+      await old.backend.settle();
+      expect(await old.run("ss", "-Htn", "state", "established", "sport = 7000")).toBe("");
+      expect(old.backend.problems.values().some(Boolean)).toBe(false);
     } finally {
       talker.kill("SIGKILL");
       await old[Symbol.asyncDispose]();

@@ -7,7 +7,6 @@ import {
   hasLabel,
   L4,
   LEFT_TO_GUEST,
-  TCP_STATE,
 } from "@ringwall/nftables";
 import { eventually } from "@ringwall/testkit";
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from "vitest";
@@ -96,15 +95,6 @@ kernelSuite("conntrack over netlink", () => {
       expect(await listEntries(netns)).toHaveLength(1);
       await conntrack.delete([...entries, ...entries]);
       expect(await listEntries(netns)).toEqual([]);
-    });
-
-    it("invalidates a TCP entry, and creates none for one that has vanished", async () => {
-      await addEntries(netns, { from: source, to: destination, count: 2 });
-      const entries = await conntrack.list();
-      await conntrack.delete(entries.slice(0, 1));
-      await conntrack.invalidate(entries);
-      expect(await conntrack.list()).toMatchObject([{ tcpState: TCP_STATE.synSent }]);
-      expect(await listEntries(netns)).toEqual([expect.stringMatching(/ 10\d{3} SYN_SENT /)]);
     });
   });
 

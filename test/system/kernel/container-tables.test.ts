@@ -135,7 +135,7 @@ kernelSuite("the tables of a host with containers", () => {
     lab = await Netlab.open("ct");
     const at = (n: number) => ({ addresses: [`10.20.9.${n}/24`, `fd20:9::${n}/64`] });
     const compile = { alwaysAccept: [{ protocol: "tcp", port: 8081 }] };
-    host = await Machine.add(lab, "hv", { ...at(1), backend: { compile, cutEstablished: true } });
+    host = await Machine.add(lab, "hv", { ...at(1), backend: { compile } });
     friend = await Machine.add(lab, "friend", at(2));
     stranger = await Machine.add(lab, "stranger", at(3));
     docker = await DockerEngine.start(host);

@@ -57,7 +57,6 @@ kernelSuite("open connections that need an interface", () => {
       compile: { logPerSecond: 0, alwaysAccept: parseAlwaysAccept("tcp/22,udp/22") },
       nft: inNetns(lab.netns("node"), ["nft"]),
       localAddresses: () => ADDRESSES.node,
-      listening: async () => new Set([80]),
       cutEstablished,
     });
   }

@@ -52,7 +52,6 @@ kernelSuite("rules with interfaces", () => {
       compile: { logPerSecond: 0, hasGuests: true },
       nft: inNetns(lab.netns("node"), ["nft"]),
       localAddresses: () => ADDRESSES.node,
-      listening: async () => new Set([80]),
       cutEstablished,
     });
   }

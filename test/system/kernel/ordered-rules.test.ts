@@ -53,7 +53,7 @@ kernelSuite("ordered rules", () => {
     server = await Machine.add(lab, "server", {
       addresses: ["10.1.0.1/16", "fd00:1::1/64"],
       ports,
-      backend: { compile, cutEstablished: true, listening: () => Promise.resolve(new Set()) },
+      backend: { compile },
     });
     friend = await Machine.add(lab, "friend", {
       addresses: ["10.1.0.2/16", "fd00:1::2/64"],

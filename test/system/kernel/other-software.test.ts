@@ -43,7 +43,7 @@ kernelSuite("a host with rules from other software", () => {
         ...[7000, 7001, 8443].map((port) => ({ protocol: "tcp", port }) as const),
         ...[5353, 7000].map((port) => ({ protocol: "udp", port }) as const),
       ],
-      backend: { compile: { alwaysAccept: [{ protocol: "tcp", port: 22 }] }, cutEstablished: true },
+      backend: { compile: { alwaysAccept: [{ protocol: "tcp", port: 22 }] } },
     });
     friend = await Machine.add(lab, "friend", { addresses: ["10.1.0.2/16", "fd00:1::2/64"] });
     stranger = await Machine.add(lab, "stranger", { addresses: ["10.1.0.3/16", "fd00:1::3/64"] });

@@ -62,7 +62,6 @@ kernelSuite("routed calls that pick the caller's own host", () => {
         compile: { hasGuests: true, logPerSecond: 0 },
         nft: inNetns(lab.netns("node"), ["nft"]),
         localAddresses: () => [...ADDRESSES.node, "10.244.1.1"],
-        listening: async () => new Set([PORTS.served, INNER.redirected]),
         ownAddresses: () => own,
         ownHostCalls: () => guests.ownHostCalls,
         cutEstablished,

@@ -21,7 +21,6 @@ kernelSuite("ports that a host publishes for a container", () => {
       addresses: ["10.1.0.1/16", "fd00:1::1/64"],
       backend: {
         compile: { alwaysAccept: [{ protocol: "tcp", port: 2222 }] },
-        cutEstablished: true,
       },
     });
     container = await Machine.add(lab, "container", {
@@ -130,18 +129,15 @@ kernelSuite("ports that a host publishes for a container", () => {
     );
   });
 
-  it.each([4, 6] as const)(
-    "have forbidden flows cut with cutEstablished, on IPv%i",
-    async (family) => {
-      const from = [friend.cidr(family), stranger.cidr(family)];
-      await server.enforce(enforced([{ to: "tcp 8080", from }]));
-      await friend.peer.hold(`kept${family}`, to(8080, family));
-      await stranger.peer.hold(`cut${family}`, to(8080, family));
-      await server.enforce(enforced([{ to: "tcp 8080", from: [friend.cidr(family)] }]));
-      expect(await friend.peer.echo(`kept${family}`, ANSWER_MS)).toBe("open");
-      expect(await stranger.peer.echo(`cut${family}`)).not.toBe("open");
-    },
-  );
+  it.each([4, 6] as const)("have forbidden flows cut, on IPv%i", async (family) => {
+    const from = [friend.cidr(family), stranger.cidr(family)];
+    await server.enforce(enforced([{ to: "tcp 8080", from }]));
+    await friend.peer.hold(`kept${family}`, to(8080, family));
+    await stranger.peer.hold(`cut${family}`, to(8080, family));
+    await server.enforce(enforced([{ to: "tcp 8080", from: [friend.cidr(family)] }]));
+    expect(await friend.peer.echo(`kept${family}`, ANSWER_MS)).toBe("open");
+    expect(await stranger.peer.echo(`cut${family}`)).not.toBe("open");
+  });
 
   it("drop forbidden connections that were made while the host's table was missing", async () => {
     const policy = enforced([{ to: "tcp 8080", from: [friend.cidr()] }]);

@@ -299,6 +299,7 @@ kernelSuite("open connections under a quarantine", () => {
   });
 
   it("cuts nothing for rules that only look like a quarantine's, or on a peer in simulation", async () => {
+    startAgent({ cutEstablished: false });
     await enforce(OPEN);
     const kept = await links.open(...bothWays("far", "routed1"), { from: "far", to: "node" });
     const copies = bodyRules(quarantined(OPEN, "node")).map((rule, at) => ({
@@ -314,12 +315,12 @@ kernelSuite("open connections under a quarantine", () => {
 
   it("takes the release while conntrack fails, and ends the connections once it can", async () => {
     const conntrack = new FaultyConntrack(lab.netns("node"));
-    conntrack.isBroken = true;
     const problem = () => host.problems.get(ProblemKind.CONNECTIONS_NOT_ENDED);
     startAgent({ conntrack });
     await enforce(OPEN);
     const denied = await links.open({ from: "far", to: "node", only: "tcp" });
     await enforce(denying(OPEN, "far"));
+    conntrack.isBroken = true;
     await enforce(TIGHT);
     expect(problem()).toContain(`may resume after the quarantine: ${CONNTRACK_FAULT}`);
     expect(warnings.splice(0)).toEqual([problem()]);

@@ -1,4 +1,4 @@
-/** Routes with `resetConnections`, and `--cut-established`, on real connections of a host and its guests. */
+/** Routes with `resetConnections`, and denials, on real connections of a host and its guests. */
 import { NftablesBackend, type NftablesBackendOptions } from "@ringwall/agent";
 import { inNetns } from "@ringwall/devenv";
 import type { Canonical } from "@ringwall/rendered";
@@ -86,7 +86,6 @@ kernelSuite("resets", () => {
       compile: {},
       nft: inNetns(netns, ["nft"]),
       localAddresses: () => ADDRESSES.node,
-      listening: () => Promise.resolve(new Set([OWN])),
       warn,
       ...options,
     });
@@ -296,13 +295,13 @@ kernelSuite("resets", () => {
     expect(backend.problems.get(ProblemKind.CONNECTIONS_NOT_RESET)).toBeUndefined();
   });
 
-  describe("by --cut-established", () => {
+  describe("by a denial", () => {
     const PORTS = [OWN, TO_ROUTED, TO_BRIDGED];
     const allowing = (...ports: readonly number[]) =>
       strict(enforced(ports.map((port) => ({ to: `tcp ${port}`, from: EVERYBODY }))));
 
     async function openInbound(...ports: number[]): Promise<string[]> {
-      startHost({ cutEstablished: true });
+      startHost();
       await enforce(allowing(...PORTS));
       return openAll("far", ADDRESSES.node, ...ports);
     }
@@ -320,7 +319,7 @@ kernelSuite("resets", () => {
 
     it("are reported while conntrack fails, and catch up", async () => {
       const conntrack = new FaultyConntrack(lab.netns("node"));
-      const backend = startHost({ cutEstablished: true, conntrack });
+      const backend = startHost({ conntrack });
       const problem = () => backend.problems.get(ProblemKind.CONNECTIONS_NOT_ENDED);
       await enforce(allowing(OWN));
       const ids = await openAll("far", ADDRESSES.node, OWN);

@@ -20,6 +20,7 @@ import {
 import { EVERYBODY, type OrderedText, withOrdered } from "../../support/kernel/ordered-policies.ts";
 import { enforced } from "../../support/kernel/policies.ts";
 import { denying, quarantined } from "../../support/kernel/quarantine-policies.ts";
+import { socketsOf } from "../../support/kernel/sockets.ts";
 import { kernelSuite } from "./kernel-suite.ts";
 
 /** `routed2` is left out, so that it still observes single packets. */
@@ -102,7 +103,8 @@ kernelSuite("connections that conntrack has reversed", () => {
     links = await OpenConnections.start(lab, NAMES);
   });
 
-  beforeEach(() => {
+  /** Unless it is told to, it ends nothing, so that the tests see what the rules alone do. */
+  function startAgent(options = {}): void {
     installed = undefined;
     host = new NftablesBackend({
       directory: lab.directory,
@@ -113,9 +115,13 @@ kernelSuite("connections that conntrack has reversed", () => {
       },
       nft: inNetns(lab.netns("node"), ["nft"]),
       localAddresses: () => ADDRESSES.node,
+      cutEstablished: false,
+      ...options,
     });
-    guests = lab.backend();
-  });
+    guests = lab.backend({ cutEstablished: false, ...options });
+  }
+
+  beforeEach(() => startAgent());
 
   afterEach(async () => {
     host.close();
@@ -127,6 +133,30 @@ kernelSuite("connections that conntrack has reversed", () => {
   afterAll(async () => {
     links?.[Symbol.dispose]();
     await lab?.[Symbol.asyncDispose]();
+  });
+
+  it.each(["busy", "idle", "flushed"])("are reset by their true direction if %s", async (kind) => {
+    startAgent({ cutEstablished: true, sockets: () => socketsOf(lab.netns("node")) });
+    const kept = await open(tcp("far", "node"), tcp("node", "far"), tcp("far", "routed1"));
+    const cut = await open(tcp("far", "node", 123), tcp("node", "far", 123));
+    const ofGuest = await open(tcp("far", "routed1", 123));
+    const wide = policy(SERVE_ALL);
+    await enforce(wide);
+    await enforceGuests({ routed1: wide });
+    if (kind === "flushed") await flush();
+    await expectStreams(kind === "idle" ? ofGuest : [...kept, ...cut, ...ofGuest]);
+    await enforce(
+      policy(
+        SERVE,
+        ["out", "admin", "deny", "tcp/123", EVERYBODY],
+        ["out", "admin", "deny", "tcp/32768-65535", EVERYBODY],
+      ),
+    );
+    await enforceGuests({ routed1: policy(SERVE) });
+    await Promise.all([host.settle(), guests.settle()]);
+    for (const server of ["node", "routed1"] as const)
+      expect(await lab.sh(server, "ss -Htn state established sport = 123"), server).toBe("");
+    await expectStreams(kept, [...cut, ...ofGuest]);
   });
 
   describe("a host", () => {

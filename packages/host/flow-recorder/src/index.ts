@@ -1,4 +1,4 @@
-export { type EvaluatedFlow, evaluateFlows } from "./evaluate-flows.ts";
+export { type EvaluatedFlow, evaluateFlows, type FlowEvaluation } from "./evaluate-flows.ts";
 export { FleetNetworkFile } from "./fleet-network-file.ts";
 export { FlowRecorder, type FlowRecorderDeps, type FlowSource } from "./flow-recorder.ts";
 export { createFlowSource, removeFlowTables } from "./flow-source.ts";

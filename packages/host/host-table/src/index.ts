@@ -16,10 +16,12 @@ export { type NftChecker, nftChecker } from "./backend/nft-check.ts";
 export { BOOT_FILE, NftablesBackend } from "./backend/nftables-backend.ts";
 export type { NftablesBackendOptions } from "./backend/nftables-backend-options.ts";
 export { OwnHostCalls } from "./backend/own-host-calls.ts";
-export { PendingReleases } from "./backend/pending-releases.ts";
 export { PolicyDriver } from "./backend/policy-driver.ts";
 export { SocketMover } from "./backend/socket-mover.ts";
 export { findUnreachableEndpoint } from "./backend/unreachable-endpoints.ts";
+export { ConnectionEnder } from "./connections/connection-ender.ts";
+export type { Check, ConnectionRules, Filter } from "./connections/connection-rules.ts";
+export { narrows, releases } from "./connections/narrowing.ts";
 export {
   connectionEnd,
   DENIAL_KINDS,
@@ -39,7 +41,6 @@ export {
   ROUTE_RESET,
   spare,
 } from "./quarantine/exemptions.ts";
-export { mayStayDenied, type Release } from "./quarantine/released-connections.ts";
 export type { ResetterOptions } from "./resets/connection-resetter.ts";
 export { RESET_KINDS } from "./resets/reset-table.ts";
 export { followedRoutes, RouteResetter } from "./resets/route-resetter.ts";

@@ -48,12 +48,14 @@ export {
 } from "./rules/baseline.ts";
 export { toNftComment } from "./rules/comment.ts";
 export {
+  ADDRESSED,
   ADDRESSED_HERE,
   BOUND_TO_INTERFACE,
   connectionRules,
   EVALUATED_CONNECTION_RULES,
   GUEST_LABELS,
   HANDSHAKE_SEEN,
+  HOST_LABELS,
   LEFT_TO_GUEST,
   MET_LABELS,
   OWN_ENDPOINT_LABELS,

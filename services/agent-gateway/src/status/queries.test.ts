@@ -52,7 +52,7 @@ it("every gateway lists the agents that are not enforcing, also those with too m
   const file = { backend: "file" };
   expect(listed(file)).toEqual([[file], [file]]);
   expect(listed({ backend: "nftables" })).toEqual([[], []]);
-  expect(listed({ ...file, always_accept: "tcp/22,".repeat(100) })).toEqual([[file], [file]]);
+  expect(listed({ ...file, always_accept: "tcp/22,".repeat(1000) })).toEqual([[file], [file]]);
 });
 
 describe("the convergence report of a commit", () => {

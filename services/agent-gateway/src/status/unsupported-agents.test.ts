@@ -37,7 +37,7 @@ it("every gateway lists an unsupported agent until it is upgraded", () => {
 });
 
 it("an unsupported agent is recognized although it has too many facts", () => {
-  const facts = { ...OLD.facts, always_accept: "tcp/22,".repeat(100) };
+  const facts = { ...OLD.facts, always_accept: "tcp/22,".repeat(1000) };
   expect(listed(connect({ ...OLD, facts }))).toEqual([["0.7.0"], ["0.7.0"]]);
 });
 

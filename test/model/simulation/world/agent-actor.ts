@@ -124,7 +124,7 @@ export class AgentActor implements Reducer, HostProcess {
     const { host, inventory } = this.#deps;
     const { workload, directory } = host;
     const nft = `${directory}/nft`;
-    const deps = { alwaysAccept: [], checker: nftChecker(nft), nft, cutEstablished: false };
+    const deps = { alwaysAccept: [], checker: nftChecker(nft), nft, cutEstablished: true };
     const agent = await this.#agents.add({
       workload,
       store: new FileStore(workload, directory, host.spare),

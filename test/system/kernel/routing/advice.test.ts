@@ -106,7 +106,7 @@ kernelSuite("what the CLI advises is true", () => {
     await expect.poll(probe, WAIT).toBe("open");
     expect(await start(web, CALLER)()).toBe("ended");
     await api.stopAgent();
-    api.startAgent({ args: ["--cut-established", "yes"] });
+    api.startAgent();
     await fleet.settle();
     expect(await probe()).toBe("ended");
   });

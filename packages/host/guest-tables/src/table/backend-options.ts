@@ -10,6 +10,10 @@ export interface NftablesGuestBackendOptions {
   readonly nft?: readonly string[];
   /** The tracked connections. Default: those of the network namespace in which nft runs. */
   readonly conntrack?: Conntrack;
+  /** Whether to end the open connections that a new policy denies. Default: true. */
+  readonly cutEstablished?: boolean;
+  /** Returns this host's addresses. Default: those of its interfaces. */
+  readonly localAddresses?: () => readonly string[];
   /** Log rate limit for denied packets, per second. Default: 1. 0 disables logging. */
   readonly logPerSecond?: number;
   /** Reads /proc. Default: those of this process's network namespace. */

@@ -10,10 +10,11 @@ import {
 } from "@ringwall/host-network";
 import type { DriftReport, OwnHostCalls } from "@ringwall/host-table";
 import {
+  ConnectionEnder,
   type DeferredOperation,
   deferredOperation,
-  PendingReleases,
   PolicyDriver,
+  RESET_KINDS,
 } from "@ringwall/host-table";
 import {
   Conntrack,
@@ -39,7 +40,6 @@ import type { FoundTable, GuestBackend, GuestTable } from "../guest-backend.ts";
 import { type GuestBody, isClosingStandIn } from "../guest-body.ts";
 import { PortGuard } from "../ports/port-guard.ts";
 import { portGuests } from "../ports/port-guests.ts";
-import { guestReleases } from "../quarantine/guest-releases.ts";
 import { GuestRouter } from "../routes/guest-router.ts";
 import { allowContainerHairpins, findHairpinProblem } from "../routes/hairpin.ts";
 import type { FleetAddresses } from "../sources/fleet-addresses.ts";
@@ -60,6 +60,7 @@ import { ContainerSurvey } from "./container-survey.ts";
 import { compileGuestGuard } from "./flush-guard.ts";
 import { FormerConnections } from "./former-connections.ts";
 import { describeFoundTable } from "./found-table.ts";
+import { GuestNarrowing, guestConnectionRules, liftsQuarantine } from "./guest-connections.ts";
 import { hostOptions, needsSurvey } from "./host-options.ts";
 import { planTable } from "./plan-table.ts";
 
@@ -88,7 +89,8 @@ export class NftablesGuestBackend implements GuestBackend {
   readonly #sources: SourceChecks;
   readonly #router: GuestRouter;
   readonly #boot: BootFiles;
-  readonly #releases: PendingReleases<GuestTable>;
+  readonly #ender: ConnectionEnder;
+  readonly #narrowing = new GuestNarrowing();
   readonly #masquerades: MasqueradeFinder;
   readonly #containers: ContainerSurvey;
   readonly #classifier = new RefusalClassifier(() => this.#check([]));
@@ -122,7 +124,9 @@ export class NftablesGuestBackend implements GuestBackend {
     const host = { nft, commandOf, warn, read: this.#read, network };
     this.#masquerades = new MasqueradeFinder({ ...host, conntrack, pool: options.routedPool });
     this.#containers = new ContainerSurvey({ ...host, directory: options.directory });
-    this.#releases = new PendingReleases({ conntrack, localAddresses: interfaceAddresses });
+    const resets = { inbound: RESET_KINDS.cutGuests, outbound: RESET_KINDS.cutGuestsOutbound };
+    const { localAddresses = interfaceAddresses } = options;
+    this.#ender = new ConnectionEnder({ ...options, conntrack, localAddresses, resets });
     const awaitsLink = () => this.#awaitsLink;
     this.#sources = new SourceChecks({
       directory: options.directory,
@@ -143,10 +147,7 @@ export class NftablesGuestBackend implements GuestBackend {
         () => this.#connections?.pending,
         async () => this.#connections?.retry(),
       ),
-      deferredOperation(
-        () => this.#table && this.#releases.problem,
-        async () => this.#table && this.#endReleased(this.#table.source),
-      ),
+      this.#ender,
       this.#ports,
       this.#guard,
       ...this.#router.deferred,
@@ -178,7 +179,9 @@ export class NftablesGuestBackend implements GuestBackend {
     const { table, isCompiled } = plan;
     this.#connections ??= await this.#inheritConnections();
     if (before === undefined) await this.#connections.forget(await this.#losesQuarantine(source));
-    if (isCompiled) await this.#endReleased(source, before?.source);
+    const rules = guestConnectionRules(source, natsPorts);
+    if (isCompiled && before && liftsQuarantine(before.source, source))
+      await this.#ender.release(rules, guestConnectionRules(before.source, natsPorts));
     await this.#connections.prepare(table.bindings);
     const update = this.#driver.installed === before ? plan.update : undefined;
     const { ok, errorText } = await this.#driver.install(table, update).catch(async (thrown) => {
@@ -206,6 +209,10 @@ export class NftablesGuestBackend implements GuestBackend {
     if (isCompiled) await this.#router.follow(table);
     await this.#guard.follow(this.#guardTable);
     await allowContainerHairpins(source, this.#network.netns);
+    if (source !== before?.source) {
+      const isNarrowed = this.#narrowing.follow(before?.source, source);
+      await this.#ender.follow(rules, !before ? "reloaded" : isNarrowed ? "narrowed" : "widened");
+    }
     // This table leaves a subnet to the port table only once that is in the kernel.
     const isGuardedNow = (subnet: string) =>
       !guardedSubnets.includes(subnet) && this.#ports.guardedSubnets.includes(subnet);
@@ -285,7 +292,7 @@ export class NftablesGuestBackend implements GuestBackend {
     const lack = this.#driver.kernel.explain("source checks", this.#table);
     if (lack && this.#table && isEnforcing(this.#table.source))
       return `${lack}, so a guest that forges its source address escapes its outbound rules`;
-    return this.#releases.problem ?? this.#connections?.problem ?? "";
+    return this.#ender.pending ?? this.#connections?.problem ?? "";
   }
 
   async findGaps(): Promise<AddressGaps> {
@@ -339,12 +346,16 @@ export class NftablesGuestBackend implements GuestBackend {
     await this.#install(table.source, await this.#tableOptions(table.source, true));
     await this.#router.follow(this.#table ?? table, report.repaired > 0);
     const ports = await this.#ports.repair();
+    if (report.repaired > 0) {
+      const rules = guestConnectionRules(table.source, this.#options.natsPorts?.());
+      await this.#ender.follow(rules, "reloaded");
+    }
     const detail = [report.detail, ports.detail].filter(Boolean).join("; ");
     return { repaired: report.repaired + ports.repaired, detail };
   }
 
   watch(changed: TableListener): () => void {
-    const watched = [this.#driver, this.#ports, this.#containers];
+    const watched = [this.#driver, this.#ports, this.#containers, this.#ender];
     const stops = [...watched.map((each) => each.watch(changed)), this.#guard.activate()];
     return () => {
       for (const stop of stops) stop();
@@ -354,6 +365,7 @@ export class NftablesGuestBackend implements GuestBackend {
   async remove(): Promise<void> {
     this.#table = undefined;
     this.#connections = undefined;
+    await this.#ender.stop();
     await this.#guard.follow(undefined);
     await this.#driver.remove();
     await this.#ports.remove();
@@ -363,8 +375,14 @@ export class NftablesGuestBackend implements GuestBackend {
     await this.#boot.remove();
   }
 
+  /** Resolves once the resets of denied connections, which outlast an install, are done. */
+  settle(): Promise<void> {
+    return this.#ender.settle();
+  }
+
   /** Stops the backend's nft processes. The installed rules stay. */
   close(): void {
+    void this.#ender.stop();
     this.#guard.close();
     this.#driver.close();
     this.#ports.close();
@@ -395,11 +413,6 @@ export class NftablesGuestBackend implements GuestBackend {
     if (isThorough) return this.#network.survey();
     const network = await this.#network.read();
     return needsSurvey(source, network) ? this.#network.survey() : network;
-  }
-
-  #endReleased(next: GuestTable, previous?: GuestTable): Promise<void> {
-    const natsPorts = this.#options.natsPorts?.();
-    return this.#releases.end((from) => guestReleases(from, next, natsPorts), previous);
   }
 
   async #inheritConnections(): Promise<FormerConnections> {

@@ -15,7 +15,7 @@ export const BACKENDS = ["nftables", "file"] as const;
 
 /** Options and dependencies of `createBackend`. */
 export interface BackendDeps
-  extends Pick<NftablesBackendOptions, "ownAddresses" | "ownHostCalls">,
+  extends Pick<NftablesBackendOptions, "ownAddresses" | "ownHostCalls" | "exemptCalls">,
     Pick<CompileOptions, "fallback" | "fallbackSend"> {
   /** The workload's state directory. */
   readonly stateDir: string;
@@ -40,7 +40,7 @@ export interface BackendDeps
   readonly nft: string;
   /** Log rate limit for packets that no rule allows, per second. 0 disables logging. */
   readonly logPerSecond: number;
-  /** Whether the nftables backend cuts off established flows that a new policy does not allow. */
+  /** Whether the nftables backend ends the open connections that a new policy denies. */
   readonly cutEstablished: boolean;
   /** Learns the addresses of domains. Without it, they keep the addresses that the kernel has. */
   readonly names?: NameLearner | undefined;
@@ -73,6 +73,7 @@ export function createBackend(name: string, deps: BackendDeps): EnforcementBacke
         guestAddresses: deps.guestAddresses,
         ownAddresses: deps.ownAddresses,
         ownHostCalls: deps.ownHostCalls,
+        exemptCalls: deps.exemptCalls,
         cutEstablished: deps.cutEstablished,
         sockets: acceptedSockets,
         ...(deps.warn && { warn: deps.warn }),

@@ -1,11 +1,11 @@
 import type { NameLearner } from "@ringwall/domain-names";
 import type { AcceptedSocket } from "@ringwall/flow-recorder";
 import type { Conntrack } from "@ringwall/nftables";
+import type { HostGuests } from "../connections/host-rules.ts";
 import type { CompileOptions } from "../table/compile-options.ts";
 import type { ReadOwnAddresses } from "../table/own-endpoints.ts";
-import type { OwnHostCalls } from "./own-host-calls.ts";
 
-export interface NftablesBackendOptions {
+export interface NftablesBackendOptions extends HostGuests {
   /** Directory for temporary scripts, the boot script and the outbound service names file. */
   readonly directory: string;
   /** A hosts file in which to keep those names too. Default: none. */
@@ -13,21 +13,15 @@ export interface NftablesBackendOptions {
   readonly compile: CompileOptions;
   /** Command that runs nft; default `["nft"]`. */
   readonly nft?: readonly string[];
-  /** Whether to cut off established flows that a new policy does not allow. Default: false. */
+  /** Whether to end the open connections that a new policy denies. Default: true. */
   readonly cutEstablished?: boolean;
   /** The tracked connections. Default: those of the network namespace in which nft runs. */
   readonly conntrack?: Conntrack;
   /** Returns this host's addresses. Default: those of its interfaces. */
   readonly localAddresses?: () => readonly string[];
-  /** Returns the addresses of this host's guests. Default: none. */
-  readonly guestAddresses?: (() => Iterable<string>) | undefined;
   /** Absent if the host serves nothing. */
   readonly ownAddresses?: ReadOwnAddresses | undefined;
-  /** Returns what knows the guests' routed calls to this host, if it has guests. */
-  readonly ownHostCalls?: (() => OwnHostCalls | undefined) | undefined;
-  /** Returns the listening TCP ports. Default: those of this network namespace. */
-  readonly listening?: () => Promise<ReadonlySet<number>>;
-  /** Lists the host's sockets, to end those that were opened while it had no rules. Default: none. */
+  /** Lists the host's accepted sockets, to find those that are older than its rules. Default: none. */
   readonly sockets?: () => Promise<readonly AcceptedSocket[]>;
   /** Learns the addresses of domains. Without it, they keep the addresses that the kernel has. */
   readonly names?: NameLearner | undefined;

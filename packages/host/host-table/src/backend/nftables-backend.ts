@@ -21,9 +21,12 @@ import {
 } from "@ringwall/nftables";
 import { bodyDigest, type Canonical, ownRoutes } from "@ringwall/rendered";
 import { ProblemKind, type WorkloadPolicy } from "@ringwall/wire";
+import { ConnectionEnder } from "../connections/connection-ender.ts";
+import type { ConnectionRules } from "../connections/connection-rules.ts";
+import { hostConnectionRules } from "../connections/host-rules.ts";
+import { narrows, releases } from "../connections/narrowing.ts";
 import { BridgeQuarantine } from "../quarantine/bridge-table.ts";
 import { quarantineAgentChains } from "../quarantine/exemptions.ts";
-import { hostReleases } from "../quarantine/released-connections.ts";
 import { removeResetTables } from "../resets/connection-resetter.ts";
 import { RESET_KINDS } from "../resets/reset-table.ts";
 import { RouteResetter } from "../resets/route-resetter.ts";
@@ -41,12 +44,9 @@ import type {
   ProblemCauses,
 } from "./backend.ts";
 import { type DeferredOperation, deferredOperation } from "./deferred-operation.ts";
-import { FlowCutter } from "./flow-cutter.ts";
 import { identifyHost, ofHost } from "./host-caller.ts";
-import { endDeniedSockets } from "./mapped-sockets.ts";
 import { NamesPublisher } from "./names-publisher.ts";
 import type { NftablesBackendOptions } from "./nftables-backend-options.ts";
-import { PendingReleases } from "./pending-releases.ts";
 import { PolicyDriver } from "./policy-driver.ts";
 import { packetsByComment, readCounters, readMode } from "./read-table.ts";
 import { SocketMover } from "./socket-mover.ts";
@@ -75,12 +75,9 @@ export const BOOT_FILE = "boot.nft";
 export class NftablesBackend implements EnforcementBackend {
   readonly name = "nftables";
   readonly deferred: readonly DeferredOperation[];
-  readonly #conntrack: Conntrack;
   readonly #driver: PolicyDriver<Ruleset>;
   readonly #classifier: RefusalClassifier;
   readonly #bridges: BridgeQuarantine;
-  readonly #releases: PendingReleases<WorkloadPolicy>;
-  readonly #localAddresses: () => readonly string[];
   readonly #options: NftablesBackendOptions;
   readonly #names: NamesPublisher;
   readonly #udp: SocketMover;
@@ -88,7 +85,7 @@ export class NftablesBackend implements EnforcementBackend {
   readonly #tcp: SocketMover;
   readonly #resets: RouteResetter;
   readonly #boot: DerivedFile;
-  readonly #cutter: FlowCutter;
+  readonly #ender: ConnectionEnder;
   /** Keeps `exemptAgent` from overlapping with the calls that plan or change the table. */
   readonly #mutex = new Semaphore(1);
   #compile: CompileOptions;
@@ -97,8 +94,6 @@ export class NftablesBackend implements EnforcementBackend {
   #checked: readonly string[] = [];
   /** The policy that was installed or repaired last. */
   #policy: Canonical<WorkloadPolicy> | undefined;
-  /** Why `endDeniedSockets` has failed. */
-  #socketProblem: string | undefined;
   #problems: ProblemCauses = new Map();
   /** The last change of the exemptions in the kernel. */
   #exemptions: Exemptions | undefined;
@@ -108,14 +103,10 @@ export class NftablesBackend implements EnforcementBackend {
   constructor(options: NftablesBackendOptions) {
     const { directory, nft, warn, localAddresses = interfaceAddresses } = options;
     const { conntrack = new Conntrack(nft ?? ["nft"]) } = options;
-    this.#conntrack = conntrack;
-    this.#releases = new PendingReleases({ ...options, conntrack, localAddresses });
-    this.#localAddresses = localAddresses;
     this.#bridges = new BridgeQuarantine(options);
     this.#options = options;
     this.#compile = options.compile;
-    const refill = () => this.#cutter.script;
-    this.#driver = new PolicyDriver({ table: TABLE, nft, directory, refill }, options.names);
+    this.#driver = new PolicyDriver({ table: TABLE, nft, directory }, options.names);
     this.#classifier = new RefusalClassifier(() =>
       this.#driver.check(compileRuleset(NO_RULES, options.compile)),
     );
@@ -127,13 +118,8 @@ export class NftablesBackend implements EnforcementBackend {
     this.#tcp = new SocketMover(conntrack, "tcp", identify, own);
     this.#resets = new RouteResetter(RESET_KINDS.routes, { nft, conntrack, identify, own, warn });
     this.#boot = new DerivedFile(join(directory, BOOT_FILE));
-    this.#cutter = new FlowCutter({
-      ...options,
-      conntrack,
-      alwaysAccept: options.compile.alwaysAccept ?? [],
-      localAddresses,
-      load: (script) => this.#driver.run(script),
-    });
+    const resets = { inbound: RESET_KINDS.cut, outbound: RESET_KINDS.cutOutbound };
+    this.#ender = new ConnectionEnder({ ...options, conntrack, localAddresses, resets });
     this.deferred = this.#listDeferred();
   }
 
@@ -169,7 +155,9 @@ export class NftablesBackend implements EnforcementBackend {
       const checked = await this.#checkStructure(plan);
       if (!checked.ok) return checked;
       const { ruleset, update = isFirst ? planCreation(ruleset) : undefined } = plan;
-      await this.#endReleased(policy, previous);
+      const rules = this.#connectionRules(policy);
+      if (previous && releases(previous, policy))
+        await this.#ender.release(rules, this.#connectionRules(previous));
       const { ok, errorText, scope } = await this.#driver.install(ruleset, update);
       if (!ok) return this.#refuse(ruleset, errorText);
       this.#classifier.recordAccepted(ruleset.body);
@@ -177,8 +165,10 @@ export class NftablesBackend implements EnforcementBackend {
       await this.#bridges.follow(policy);
       await this.#udp.follow(ofHost(policy));
       await this.#tcp.follow(ofHost(policy));
-      await this.#endDeniedSockets(policy);
-      await this.#cutter.afterInstall(policy, base !== undefined && scope !== "table");
+      // The driver loads the whole table in place of an update only if that table is damaged.
+      const isReloaded = !previous || !base || (plan.update !== undefined && scope === "table");
+      const change = isReloaded ? "reloaded" : narrows(previous, policy) ? "narrowed" : "widened";
+      await this.#ender.follow(rules, change);
       await this.#resets.follow(ofHost(policy));
       await this.#collectProblems();
       return { ok, detail: LOAD_DETAILS[scope] };
@@ -238,6 +228,7 @@ export class NftablesBackend implements EnforcementBackend {
   async remove(): Promise<void> {
     this.#persisted = undefined;
     this.#policy = undefined;
+    await this.#ender.stop();
     await this.#driver.remove();
     await this.#bridges.remove();
     await removeResetTables(this.#options.nft);
@@ -281,8 +272,8 @@ export class NftablesBackend implements EnforcementBackend {
       const report = await this.#driver.repair(this.#rulesetOf(expected), findings);
       this.#policy = expected;
       await this.#followOwnAddresses(expected);
-      if (report.repaired > 0) await this.#endDeniedSockets(expected);
-      await this.#cutter.afterCheck(expected, report.repaired > 0);
+      if (report.repaired > 0)
+        await this.#ender.follow(this.#connectionRules(expected), "reloaded");
       const bridges = await this.#bridges.repair(expected);
       if (report.repaired > 0) await this.#udp.follow(ofHost(expected), true);
       await this.#resets.follow(ofHost(expected));
@@ -297,14 +288,20 @@ export class NftablesBackend implements EnforcementBackend {
   }
 
   watch(changed: TableListener): () => void {
-    const stops = [this.#driver.watch(changed), this.#bridges.watch(changed)];
+    const stops = [this.#driver, this.#bridges, this.#ender].map((each) => each.watch(changed));
     return () => {
       for (const stop of stops) stop();
     };
   }
 
+  /** Resolves once the resets of denied connections, which outlast an install, are done. */
+  settle(): Promise<void> {
+    return this.#ender.settle();
+  }
+
   /** Stops the backend's nft processes. The installed rules stay. */
   close(): void {
+    void this.#ender.stop();
     this.#driver.close();
     this.#bridges.close();
   }
@@ -330,23 +327,7 @@ export class NftablesBackend implements EnforcementBackend {
         () => this.#bridges.problem,
         (policy) => this.#bridges.follow(policy),
       ),
-      defer(
-        () => this.#releases.problem,
-        (policy) => this.#endReleased(policy),
-      ),
-      defer(
-        () => this.#socketProblem,
-        (policy) => this.#endDeniedSockets(policy),
-      ),
-      defer(
-        () => this.#cutter.cutProblem,
-        (policy) => this.#cutter.cut(policy),
-      ),
-      defer(
-        () => this.#cutter.pendingResets,
-        () => this.#cutter.retryResets(),
-      ),
-      ...[this.#udp, this.#tcp, this.#resets].map((each) =>
+      ...[this.#ender, this.#udp, this.#tcp, this.#resets].map((each) =>
         defer(
           () => each.pending,
           () => each.retry(),
@@ -377,12 +358,6 @@ export class NftablesBackend implements EnforcementBackend {
     if (!ok) throw new AgentError("backend-unavailable", errorText);
   }
 
-  async #endDeniedSockets(policy: WorkloadPolicy): Promise<void> {
-    const { ownHostCalls, compile } = this.#options;
-    const spared = compile.alwaysAccept ?? [];
-    this.#socketProblem = await endDeniedSockets(this.#conntrack, ownHostCalls?.(), policy, spared);
-  }
-
   async #collectProblems(): Promise<void> {
     const { kernel, installed } = this.#driver;
     const notRouted =
@@ -390,12 +365,9 @@ export class NftablesBackend implements EnforcementBackend {
     const before = this.#problems;
     this.#problems = new Map([
       [ProblemKind.BRIDGES_NOT_CUT, this.#bridges.problem],
-      [
-        ProblemKind.CONNECTIONS_NOT_ENDED,
-        this.#releases.problem ?? this.#socketProblem ?? this.#cutter.cutProblem,
-      ],
+      [ProblemKind.CONNECTIONS_NOT_ENDED, this.#ender.pending],
       [ProblemKind.SOCKETS_NOT_MOVED, this.#udp.pending],
-      [ProblemKind.CONNECTIONS_NOT_RESET, this.#resets.problem ?? this.#cutter.resetProblem],
+      [ProblemKind.CONNECTIONS_NOT_RESET, this.#resets.problem],
       [ProblemKind.NOT_ROUTED, notRouted],
     ]);
     for (const [kind, cause] of this.#problems) {
@@ -413,11 +385,8 @@ export class NftablesBackend implements EnforcementBackend {
     return body === bodyDigest(policy) && (mayHaveMoved || hasChanged);
   }
 
-  #endReleased(next: WorkloadPolicy, previous?: WorkloadPolicy): Promise<void> {
-    return this.#releases.end(
-      (from) => hostReleases(from, next, this.#compile, this.#localAddresses),
-      previous,
-    );
+  #connectionRules(policy: WorkloadPolicy): ConnectionRules {
+    return hostConnectionRules(policy, this.#compile, this.#options);
   }
 
   /** Runs `work` under the mutex and converts a `policy-not-expressible` error into a refusal. */

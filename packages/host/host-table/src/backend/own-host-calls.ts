@@ -24,12 +24,6 @@ export class OwnHostCalls {
   readonly #ports = new Map<string, number>();
   #callers: ReadonlyMap<string, Routes> = new Map();
   #isOwn = ownAddressTest();
-  #mapsUdp = false;
-
-  /** True if a guest may have a UDP socket that the host's rules have evaluated only once. */
-  get mapsUdp(): boolean {
-    return this.#mapsUdp;
-  }
 
   /** Takes the routes in force, by their caller's address as a prefix. */
   follow(callers: ReadonlyMap<string, Routes>, ownAddresses: readonly string[]): void {
@@ -38,12 +32,11 @@ export class OwnHostCalls {
     if (ownAddresses.length === 0) return;
     const routed = new Set<string>();
     for (const shares of [...new Set(callers.values())].flatMap(allPortsOf)) {
-      for (const { protocol, port, servicePort } of ownEndpointsOf([shares], this.#isOwn)) {
+      for (const { port } of ownEndpointsOf([shares], this.#isOwn)) {
         const key = dialledKey(shares);
         routed.add(key);
         this.#ports.delete(key);
         this.#ports.set(key, port);
-        this.#mapsUdp ||= protocol === "udp" && port !== servicePort;
       }
     }
     for (const key of this.#ports.keys()) {

@@ -85,6 +85,23 @@ export class ConnectionResetter {
     return this.#reset(endings, true);
   }
 
+  /**
+   * Tries once to reset at most `MAX_ENDINGS` connections. `isClosed` then has the result. They carry no data
+   * from the call of `blocked` until `clear`. Rejects with `backend-unavailable`.
+   */
+  async attempt(endings: readonly Ending[], blocked: () => void): Promise<void> {
+    this.#progress.clear();
+    this.#loaded = undefined;
+    await this.#attempt(endings, true, blocked);
+  }
+
+  /** Deletes the table, also one that an earlier process has left. */
+  async clear(): Promise<void> {
+    if (this.#loaded === 0) return;
+    if ((await this.#lister.listTerse()) !== undefined) await this.#load(removalScript(this.#kind));
+    this.#loaded = 0;
+  }
+
   async #reset(endings: readonly Ending[], retries: boolean): Promise<void> {
     const keys = new Set(endings.map(keyOf));
     this.#progress = new Map([...this.#progress].filter(([key]) => keys.has(key)));
@@ -109,8 +126,13 @@ export class ConnectionResetter {
     }
   }
 
-  async #attempt(endings: readonly Ending[], hasFresh: boolean): Promise<void> {
+  async #attempt(
+    endings: readonly Ending[],
+    hasFresh: boolean,
+    loaded?: () => void,
+  ): Promise<void> {
     await this.#load(resetScript(this.#kind, endings, hasFresh ? "far" : "near"));
+    loaded?.();
     if (hasFresh) {
       try {
         await this.#probe(endings);

@@ -21,12 +21,31 @@ export interface ResetKind {
   readonly nearEnd: "client" | "server";
   /** The socket priority by which the table knows its probes. Setting it needs a capability. */
   readonly priority: number;
+  /** True if it resets only calls that a route has translated. */
+  readonly isRouted?: true;
 }
 
 export const RESET_KINDS = {
   cut: { table: "inet ringwall_reset_cut", nearEnd: "server", priority: 0x7277_0001 },
-  routes: { table: "inet ringwall_reset_routes", nearEnd: "client", priority: 0x7277_0002 },
-  guests: { table: "inet ringwall_reset_guests", nearEnd: "client", priority: 0x7277_0003 },
+  routes: {
+    table: "inet ringwall_reset_routes",
+    nearEnd: "client",
+    priority: 0x7277_0002,
+    isRouted: true,
+  },
+  guests: {
+    table: "inet ringwall_reset_guests",
+    nearEnd: "client",
+    priority: 0x7277_0003,
+    isRouted: true,
+  },
+  cutOutbound: { table: "inet ringwall_reset_cut_out", nearEnd: "client", priority: 0x7277_0004 },
+  cutGuests: { table: "inet ringwall_reset_cut_guests", nearEnd: "server", priority: 0x7277_0005 },
+  cutGuestsOutbound: {
+    table: "inet ringwall_reset_cut_guests_out",
+    nearEnd: "client",
+    priority: 0x7277_0006,
+  },
 } as const satisfies Record<string, ResetKind>;
 
 /** The end that gets a reset when the near end sends a segment. */
@@ -116,7 +135,7 @@ function declarations(family: Family, endings: readonly Ending[]): string[] {
 }
 
 /** Returns the chains for the segments that the two ends send. */
-function segmentChains({ nearEnd }: ResetKind, target: Target): string[] {
+function segmentChains({ nearEnd, isRouted }: ResetKind, target: Target): string[] {
   const key = (family: Family) => `${family} saddr . tcp sport . ${family} daddr . tcp dport`;
   const lookup = (end: Target, family: Family) => `${key(family)} @${end}${IP[family].suffix}`;
   const dispatch = FAMILIES.flatMap((family) => [
@@ -142,7 +161,7 @@ function segmentChains({ nearEnd }: ResetKind, target: Target): string[] {
     ...chain("from_far", [
       "tcp flags & (syn | rst) != 0 accept",
       // A direct connection to the endpoint may have taken over the port.
-      ...(nearEnd === "client" ? ["ct status & dnat == 0 accept"] : []),
+      ...(isRouted ? ["ct status & dnat == 0 accept"] : []),
       REJECT,
     ]),
     ...chain("arriving", [

@@ -41,7 +41,6 @@ import { type Labelling, labellingOf } from "./prerouting.ts";
 import { REVERSED_OUTBOUND } from "./reversed-chains.ts";
 import { tierChain } from "./rule-chains.ts";
 import {
-  CUT_SETS,
   DENIED_SETS,
   INPUT_CHAIN,
   MODE_COMMENTS,
@@ -78,14 +77,8 @@ const OWN_CLIENT_CHAIN = "own_client";
  */
 const TO_OWN_CLIENT = `${MID_STREAM} ${TO_CLIENT_PORT} ${ADDRESSED_HERE} meta skuid >= 0`;
 
-/** The sets of denied and cut inbound flows. */
-export const INBOUND_FLOW_SETS: readonly DynamicSet[] = [
-  ...declareDeniedSets(DENIED_SETS, "saddr"),
-  ...FAMILIES.map((family) => ({
-    name: CUT_SETS[family],
-    declaration: `set ${CUT_SETS[family]} { typeof ${family} saddr . meta l4proto . th sport . th dport; }`,
-  })),
-];
+/** The sets of denied inbound flows. */
+export const INBOUND_FLOW_SETS: readonly DynamicSet[] = declareDeniedSets(DENIED_SETS, "saddr");
 
 /**
  * Returns the fixed inbound chains. Only the rule for denied packets depends on the mode. It is the
@@ -97,7 +90,6 @@ export function inputChains(
   layout: InputLayout,
 ): readonly Chain[] {
   const { alwaysAccept = [], hasGuests, hasContainers = false, logPerSecond } = options;
-  const { hasInterfaces } = layout;
   const servesGuests = hasGuests === true && options.ownAddresses !== undefined;
   const labelling = labellingOf(options);
   const log = logRules("not allowed", logPerSecond);
@@ -124,10 +116,6 @@ export function inputChains(
     hook: "type filter hook input priority filter; policy accept;",
     rules: [
       loopback,
-      ...FAMILIES.flatMap((family) => {
-        const match = `ct state established ${family} saddr . meta l4proto . th sport . th dport @${CUT_SETS[family]}`;
-        return [...toProxy(match), ...cutRules(match, PATHS.input, hasInterfaces)];
-      }),
       ...baseline,
       ...(hasContainers
         ? [`${TO_RESOLVER.match} counter accept comment "baseline: resolver"`]
@@ -162,17 +150,8 @@ export function inputChains(
     ...(hasGuests ? deferServiceCalls(input, AFTER_IPVS, labelling.handshake) : [input]),
     ...labelling.chains,
     regularChain("published", [...EVALUATED_CONNECTION_RULES, ...dialledRules, ...publishedDenial]),
-    ...forwardChains(hasInterfaces, hasContainers, labelling),
+    forwardChain(labelling),
   ];
-}
-
-/**
- * Returns the rules that drop the flows in a cut set. Conntrack records no interface, so the set also
- * holds the flows that only a rule with interfaces can allow. The rules decide each of their packets.
- */
-function cutRules(match: string, path: PacketPath, hasInterfaces: boolean): string[] {
-  const drop = `${match} counter drop comment "cut off"`;
-  return hasInterfaces ? [`${match} ${jump(path.rules)}`, drop] : [drop];
 }
 
 function toContainer(match: string, chain = TO_CONTAINER_CHAIN): string {
@@ -202,34 +181,18 @@ function ownClientChain({ alwaysSend = DNS }: CompileOptions): Chain {
   ]);
 }
 
-/** Builds the chains for ports that the host publishes for containers or other machines. */
-function forwardChains(
-  hasInterfaces: boolean,
-  hasContainers: boolean,
-  { handshake, guards }: Labelling,
-): Chain[] {
-  // A chain of its own, so that packets that the host only routes skip it.
-  const cut = regularChain(
-    "forward_cut",
-    FAMILIES.flatMap((family) =>
-      WITH_PORTS.flatMap((protocol) => {
-        const match = `meta l4proto ${protocol} ${family} saddr . meta l4proto . th sport . ${DIALLED_PORT} @${CUT_SETS[family]}`;
-        // The set has all flows that the host's rules deny, but only the admin tier may cut these.
-        const spared = hasContainers ? [toContainer(match)] : [];
-        return [...spared, ...cutRules(match, PATHS.published, hasInterfaces)];
-      }),
-    ),
-  );
+/** Builds the chain for ports that the host publishes for containers or other machines. */
+function forwardChain({ handshake, guards }: Labelling): Chain {
   const rules = [
     ...handshake,
     ...guards.published,
-    `ct status dnat ct state established jump ${cut.name} comment "translated"`,
     `ct direction original ${ADDRESSED_HERE} jump published comment "published"`,
   ];
-  return [
-    cut,
-    { name: "forward", hook: "type filter hook forward priority filter; policy accept;", rules },
-  ];
+  return {
+    name: "forward",
+    hook: "type filter hook forward priority filter; policy accept;",
+    rules,
+  };
 }
 
 /** Returns the rules that record a denied connection to a published port, by the dialled port. */

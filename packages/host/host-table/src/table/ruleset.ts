@@ -53,9 +53,6 @@ export const OUTBOUND_DENIED_SETS: DeniedSets = {
   other6: "denied_out6_other",
 };
 
-/** Sets of established flows that were cut off, by family. */
-export const CUT_SETS = { ip: "cut4", ip6: "cut6" } as const;
-
 /**
  * Comment on the input chain's last rule, by mode. The agent reads it to detect a live table's
  * mode.

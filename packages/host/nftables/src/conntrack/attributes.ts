@@ -9,10 +9,10 @@ export const ENTRY = {
   reply: 2,
   status: 3,
   protocolInfo: 4,
-  timeout: 7,
   id: 12,
   zone: 18,
   labels: 22,
+  labelMask: 23,
   filter: 25,
   statusMask: 26,
 } as const;

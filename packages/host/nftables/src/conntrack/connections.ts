@@ -19,7 +19,11 @@ export interface Connection {
 
 const GRE = 47;
 
-export function connectionOf({ protocol, original, reply }: ConntrackEntry): Connection {
+export function connectionOf({
+  protocol,
+  original,
+  reply,
+}: Pick<ConntrackEntry, "protocol" | "original" | "reply">): Connection {
   return {
     protocol,
     caller: original.source,

@@ -1,12 +1,13 @@
 import { AgentError } from "@ringwall/basics";
 import { KernelError, netnsOf, type RequestSocket, ReusedSocket } from "@ringwall/netlink";
+import type { ConntrackLabel } from "../rules/conntrack-labels.ts";
 import { decodeEntry } from "./decode-entry.ts";
-import type { ConntrackEntry } from "./entry.ts";
+import { type ConntrackEntry, hasLabel } from "./entry.ts";
 import {
   type ConntrackFilter,
   encodeDeletion,
   encodeDumps,
-  encodeInvalidation,
+  encodeUnlabelling,
 } from "./requests.ts";
 
 /** Even the smallest socket buffer holds an error for each request of a batch. */
@@ -59,12 +60,10 @@ export class Conntrack {
     return this.#change("deleted", entries, encodeDeletion);
   }
 
-  /**
-   * Puts TCP entries back to the start of their handshake. The caller's segments are then invalid, so the
-   * rules evaluate each of them: see `tcp_conntracks` in net/netfilter/nf_conntrack_proto_tcp.c.
-   */
-  invalidate(entries: readonly ConntrackEntry[]): Promise<void> {
-    return this.#change("changed", entries, encodeInvalidation);
+  /** Removes labels from the entries that have any of them. No nftables rule can do that. */
+  unlabel(entries: readonly ConntrackEntry[], labels: readonly ConntrackLabel[]): Promise<void> {
+    const labelled = entries.filter((entry) => labels.some((label) => hasLabel(entry, label)));
+    return this.#change("changed", labelled, (entry) => encodeUnlabelling(entry, labels));
   }
 
   /** An entry that the kernel refuses does not stop the others. */

@@ -39,11 +39,21 @@ export interface ConntrackEntry {
 export const CONNTRACK_STATUS = { seenReply: 0x2, sourceNat: 0x10 } as const;
 
 /** From linux/netfilter/nf_conntrack_tcp.h. */
-export const TCP_STATE = { synSent: 1, synReceived: 2, established: 3, closeWait: 5 } as const;
+export const TCP_STATE = {
+  synSent: 1,
+  synReceived: 2,
+  established: 3,
+  closeWait: 5,
+  lastAck: 6,
+  timeWait: 7,
+} as const;
 
 export const FIRST_LABEL_BIT = 96;
 
-export function hasLabel({ labels }: ConntrackEntry, { bit }: ConntrackLabel): boolean {
+export function hasLabel(
+  { labels }: Pick<ConntrackEntry, "labels">,
+  { bit }: ConntrackLabel,
+): boolean {
   return (labels & (1 << (bit - FIRST_LABEL_BIT))) !== 0;
 }
 

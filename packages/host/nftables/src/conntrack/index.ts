@@ -11,5 +11,4 @@ export {
   type Tuple,
 } from "./entry.ts";
 export * from "./flows.ts";
-export * from "./portless-flows.ts";
 export type { ConntrackFilter } from "./requests.ts";

@@ -6,6 +6,7 @@ import {
   encodeNumbers,
   FLAG,
 } from "@ringwall/netlink";
+import type { ConntrackLabel } from "../rules/conntrack-labels.ts";
 import { familyOf } from "../rules/protocol-match.ts";
 import {
   ADDRESSES,
@@ -15,11 +16,9 @@ import {
   FILTER_BY_PROTOCOL,
   MESSAGE,
   PROTOCOL,
-  PROTOCOL_INFO,
-  TCP_INFO,
   TUPLE,
 } from "./attributes.ts";
-import { type ConntrackEntry, TCP_STATE } from "./entry.ts";
+import type { ConntrackEntry } from "./entry.ts";
 
 /**
  * The entries to list. It has no addresses, because many kernels invert their filter for those of IPv6:
@@ -32,8 +31,7 @@ export interface ConntrackFilter {
   readonly status?: number;
 }
 
-/** Longer than TCP retransmits, and than its default keepalive time. */
-const INVALID_FOR_S = 3 * 3600;
+const LABEL_BYTES = 16;
 
 /** Returns the dumps that have a filter's entries. They may have more: Linux 5.10 ignores the status. */
 export function encodeDumps({ protocol, status }: ConntrackFilter): Buffer[] {
@@ -59,11 +57,15 @@ export function encodeDeletion(entry: ConntrackEntry): Buffer {
 }
 
 /** The kernel ignores the id in an update, so this names the entry by its tuple and zone alone. */
-export function encodeInvalidation(entry: ConntrackEntry): Buffer {
-  const state = encodeAttribute(TCP_INFO.state, Buffer.of(TCP_STATE.synSent));
+export function encodeUnlabelling(
+  entry: ConntrackEntry,
+  labels: readonly ConntrackLabel[],
+): Buffer {
+  const mask = Buffer.alloc(LABEL_BYTES);
+  for (const { bit } of labels) mask[bit >> 3] = (mask[bit >> 3] ?? 0) | (1 << (bit & 7));
   return encodeChange(MESSAGE.entry, entry, [
-    encodeAttribute(ENTRY.timeout, encodeNumbers(INVALID_FOR_S)),
-    encodeAttribute(ENTRY.protocolInfo, [encodeAttribute(PROTOCOL_INFO.tcp, [state])]),
+    encodeAttribute(ENTRY.labels, Buffer.alloc(LABEL_BYTES)),
+    encodeAttribute(ENTRY.labelMask, mask),
   ]);
 }
 

@@ -58,6 +58,9 @@ function label(bit: number): ConntrackLabel {
   return { bit, match: `ct label ${bit}`, set: `ct label set ${bit}` };
 }
 
+/** The labels of connections that the host's rules have evaluated, by direction. */
+export const HOST_LABELS = { outbound: label(LABELS.sent), inbound: label(LABELS.evaluated) };
+
 /** The labels of connections that a guest's rules have evaluated, by direction. */
 export const GUEST_LABELS = { outbound: label(LABELS.fromGuest), inbound: label(LABELS.intoGuest) };
 
@@ -108,8 +111,11 @@ export const REPLY_LABELS = {
   denied: label(LABELS.replyDenied),
 };
 
-/** Matches a connection whose destination before NAT was this host. */
-export const ADDRESSED_HERE = `ct label ${LABELS.addressed}`;
+/** The label of a connection whose destination before NAT was this host. */
+export const ADDRESSED = label(LABELS.addressed);
+
+/** Matches such a connection. */
+export const ADDRESSED_HERE = ADDRESSED.match;
 
 /** Statement that labels a connection as addressed to this host. */
 export const SET_ADDRESSED_LABEL: string = label(LABELS.addressed).set;

@@ -45,9 +45,9 @@ import type {
 } from "./backend.ts";
 import { type DeferredOperation, deferredOperation } from "./deferred-operation.ts";
 import { identifyHost, ofHost } from "./host-caller.ts";
+import { HostDriver } from "./host-driver.ts";
 import { NamesPublisher } from "./names-publisher.ts";
 import type { NftablesBackendOptions } from "./nftables-backend-options.ts";
-import { PolicyDriver } from "./policy-driver.ts";
 import { packetsByComment, readCounters, readMode } from "./read-table.ts";
 import { SocketMover } from "./socket-mover.ts";
 import { findUnreachableEndpoint } from "./unreachable-endpoints.ts";
@@ -75,7 +75,7 @@ export const BOOT_FILE = "boot.nft";
 export class NftablesBackend implements EnforcementBackend {
   readonly name = "nftables";
   readonly deferred: readonly DeferredOperation[];
-  readonly #driver: PolicyDriver<Ruleset>;
+  readonly #driver: HostDriver;
   readonly #classifier: RefusalClassifier;
   readonly #bridges: BridgeQuarantine;
   readonly #options: NftablesBackendOptions;
@@ -106,7 +106,8 @@ export class NftablesBackend implements EnforcementBackend {
     this.#bridges = new BridgeQuarantine(options);
     this.#options = options;
     this.#compile = options.compile;
-    this.#driver = new PolicyDriver({ table: TABLE, nft, directory }, options.names);
+    const compile = () => this.#compile;
+    this.#driver = new HostDriver({ table: TABLE, nft, directory, compile, warn }, options.names);
     this.#classifier = new RefusalClassifier(() =>
       this.#driver.check(compileRuleset(NO_RULES, options.compile)),
     );
@@ -323,6 +324,7 @@ export class NftablesBackend implements EnforcementBackend {
           }),
       );
     return [
+      this.#driver.guard,
       defer(
         () => this.#bridges.problem,
         (policy) => this.#bridges.follow(policy),
@@ -437,7 +439,7 @@ export class NftablesBackend implements EnforcementBackend {
     const { body: _, ...contents } = ruleset;
     const structure = tableScript(contents, 0);
     if (!this.#checked.includes(structure)) {
-      const { ok, errorText } = await this.#driver.check(ruleset);
+      const { ok, errorText } = await this.#driver.checkNext(ruleset);
       if (!ok) return this.#refuse(ruleset, errorText);
       this.#checked = [...this.#checked, structure].slice(-CHECK_CACHE_SIZE);
     }

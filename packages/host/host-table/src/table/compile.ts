@@ -85,6 +85,7 @@ export function compileRuleset(
   return {
     name: TABLE,
     body: bodyDigest(policy),
+    mode: policy.mode,
     hasOrderedSets: true,
     addressSets: [
       ...denials.flatMap(({ sets }) => sets),

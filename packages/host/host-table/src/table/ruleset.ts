@@ -119,6 +119,7 @@ export function peerMatch({ name, family }: PeerSet, field: string): string {
 /** A compiled policy. */
 export interface Ruleset extends PolicyTable {
   readonly body: BodyDigest;
+  readonly mode: EnforcementMode;
   /** True if the policy has a deny or pass rule, so that a peer missing from a set can gain access. */
   readonly hasDenyOrPass: boolean;
   /** Policy rules by id. */

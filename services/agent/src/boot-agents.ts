@@ -17,6 +17,7 @@ import {
   type HostedGuests,
   MemoryGuestBackend,
   nftChecker,
+  OtherFirewallWatcher,
   parsePrefixes,
   TableEnforcer,
 } from "@ringwall/agent";
@@ -57,6 +58,8 @@ export interface BootDeps extends Pick<BackendDeps, "ownHostCalls"> {
   readonly isNode: boolean;
   /** True once the process has connected to NATS. */
   readonly isConnected: () => boolean;
+  /** Aborts when the process stops. */
+  readonly signal: AbortSignal;
 }
 
 /** Adds an agent for each workload to the runtime, which installs the stored policies. */
@@ -156,6 +159,7 @@ export async function bootAgents(
       names?.watch(() => agent.reportNameProblem(names.problem, names.omitted));
       agent.reportNameProblem(names?.problem, names?.omitted);
       if (guests !== undefined) reportGuests(guests, agent);
+      if (own.backend === "nftables") reportOtherFirewalls(deps, agent, facts, sendFacts);
       await containers?.host.attach(agent, guests, async () => {
         guests = await containers.startGuests();
         guests.addFactsTo(facts, sendFacts);
@@ -181,6 +185,29 @@ export async function bootAgents(
     log.info(exemptions.facts, "the traffic that needs no rule has changed");
     sendFacts();
   });
+}
+
+/** Keeps the fact `other_firewall` current. `changed` must start a new session. */
+function reportOtherFirewalls(
+  { own, log, signal }: BootDeps,
+  agent: AgentDriver,
+  facts: ReportedFacts,
+  changed: () => void,
+): void {
+  const watcher = new OtherFirewallWatcher({
+    nft: own.nft,
+    policy: () => agent.policy,
+    warn: (message) => log.warn({}, message),
+    changed: (fact) => {
+      if (fact === "") delete facts.other_firewall;
+      else {
+        facts.other_firewall = fact;
+        log.warn({ traffic: fact }, "another firewall drops traffic that the policy allows");
+      }
+      changed();
+    },
+  });
+  signal.addEventListener("abort", () => watcher.stop());
 }
 
 /** Reports the guests' inventories, and the problems with their routes. */

@@ -230,6 +230,7 @@ export class AgentProcess {
       runtimeDirectory: runtimeDirectoryOf(processEnvironment),
       names: this.#domainNames?.learner,
       isConnected: () => this.#connections.isOpen,
+      signal: this.#shutdown.signal,
     });
     if (guestOptions?.source.kind === "containers")
       await retireGuests(own, this.#containers?.followed, this.#observers.log);

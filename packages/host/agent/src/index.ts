@@ -64,15 +64,26 @@ export { requireNetlink } from "@ringwall/netlink";
 export {
   type AgentTraffic,
   agentExemptions,
+  type BlockedTraffic,
   type Casualty,
   type Connection,
   Conntrack,
+  describeChain,
+  type FirewallHook,
+  findBlockedTraffic,
   formatAlwaysAccept,
+  INBOUND_HOOKS,
   KernelSupport,
   L4,
   listConnections,
+  type Match,
+  managerOf,
+  OtherFirewallWatcher,
   parseAlwaysAccept,
   parseAlwaysSend,
+  parseIptables,
+  parseNft,
+  readFirewalls,
 } from "@ringwall/nftables";
 export { readAdmittedProjects } from "@ringwall/rendered";
 export { type ApplyOutcome, type ApplyRequest, applyPolicy } from "./apply.ts";

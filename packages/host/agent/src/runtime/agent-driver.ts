@@ -10,7 +10,12 @@ import {
   type SampleSource,
 } from "@ringwall/flow-recorder";
 import type { EnforcementBackend } from "@ringwall/host-table";
-import { type ContainerNote, type InventoryReport, ProblemKind } from "@ringwall/wire";
+import {
+  type ContainerNote,
+  type InventoryReport,
+  ProblemKind,
+  type WorkloadPolicy,
+} from "@ringwall/wire";
 import { applyPolicy } from "../apply.ts";
 import { type BootState, boot } from "../boot.ts";
 import {
@@ -134,6 +139,11 @@ export class AgentDriver {
 
   get contact(): Contact {
     return this.#session.contact;
+  }
+
+  /** The host's policy that is in force. */
+  get policy(): WorkloadPolicy | undefined {
+    return this.#session.inForce?.policy;
   }
 
   get backend(): EnforcementBackend {

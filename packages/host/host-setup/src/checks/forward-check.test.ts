@@ -1,7 +1,7 @@
+import { type FirewallHook, parseIptables, parseNft } from "@ringwall/agent";
 import type { Link } from "@ringwall/host-network";
 import { expect, test } from "vitest";
 import { forwardChecks } from "./forward-check.ts";
-import { type ForwardHook, parseIptables, parseNft } from "./forward-rules.ts";
 
 const link = (name: string, kind: string, bridge?: string): Link => ({
   name,
@@ -12,7 +12,7 @@ const link = (name: string, kind: string, bridge?: string): Link => ({
 });
 
 /** Checks a host whose bridge `virbr0` has one port. */
-function check(hooks: ForwardHook[], portKind = "tun", address = "192.168.122.1"): string {
+function check(hooks: FirewallHook[], portKind = "tun", address = "192.168.122.1"): string {
   const bridge = {
     ...link("virbr0", "bridge"),
     addresses: [{ address, length: 24, isGlobal: true }],
@@ -30,7 +30,7 @@ const iptables = (policy: string, ...rules: string[]) =>
   );
 
 /** A table with a chain `forward`, whose policy accepts. */
-function nft(table: string, rules: [string, ...object[]][], ...further: object[]): ForwardHook[] {
+function nft(table: string, rules: [string, ...object[]][], ...further: object[]): FirewallHook[] {
   const chain = { family: "inet", table, name: "forward", hook: "forward", policy: "accept" };
   const listed = rules.map(([name, ...expr]) => ({ rule: { chain: name, expr } }));
   return parseNft(JSON.stringify({ nftables: [{ chain }, ...further, ...listed] }));

@@ -6,10 +6,9 @@ import {
   matchesInterface,
   normalizeCidr,
 } from "@ringwall/addresses";
-import { type InspectedNetwork, isGuestPort, readLocalFile } from "@ringwall/host-network";
+import { type FirewallHook, type Match, managerOf, readFirewalls } from "@ringwall/agent";
+import { type InspectedNetwork, isGuestPort } from "@ringwall/host-network";
 import { type Check, listed, ok, warn } from "./check.ts";
-import { type ForwardHook, type Match, parseIptables, parseNft } from "./forward-rules.ts";
-import { readCommand } from "./routed-checks.ts";
 
 const SUBJECT = "bridge filtering";
 /** The kernel allows no deeper jumps in nftables. */
@@ -26,14 +25,17 @@ interface Packet {
 /** Checks this host. Says nothing without the right to read its firewall, which `nft statements` reports. */
 export async function readForwardChecks(network: InspectedNetwork): Promise<Check[]> {
   if (!network.links.some(isGuestPort)) return [];
-  const hooks = await readHooks();
-  return hooks === undefined ? [] : forwardChecks(network, hooks);
+  const hooks = await readFirewalls(["forward"]);
+  if (hooks === undefined) return [];
+  const checks = forwardChecks(network, hooks);
+  const isComplete = !hooks.some(({ isUnread }) => isUnread);
+  return checks.filter(({ verdict }) => isComplete || verdict !== "ok");
 }
 
 /** Returns a warning for each firewall that cuts a bridge's guests from each other, or would with bridge filtering. */
 export function forwardChecks(
   { links, filtering }: Pick<InspectedNetwork, "links" | "filtering">,
-  hooks: readonly ForwardHook[],
+  hooks: readonly FirewallHook[],
 ): Check[] {
   const withGuests = new Set(links.filter(isGuestPort).map(({ bridge }) => bridge));
   const packets = links
@@ -67,19 +69,19 @@ export function forwardChecks(
 }
 
 /** Names the firewall behind a chain, and the command that lets a bridge's own packets through it. */
-function describe({ tool, family, table, chain, chains }: ForwardHook): {
+function describe(hook: FirewallHook): {
   firewall: string;
   fix: (bridge: string) => string;
   afterwards: string;
 } {
-  // A disabled ufw leaves its chains, but empties them.
-  if (["ufw", "ufw6"].some((name) => chains.has(`${name}-before-forward`)))
+  const { tool, family, table, chain } = hook;
+  if (managerOf(hook) === "ufw")
     return {
       firewall: "ufw",
       fix: (bridge) => `ufw route allow in on ${bridge} out on ${bridge}`,
       afterwards: "",
     };
-  if (table === "firewalld") {
+  if (managerOf(hook) === "firewalld") {
     const fix = (bridge: string) => `firewall-cmd --permanent --add-interface=${bridge}`;
     return {
       firewall: table,
@@ -102,21 +104,21 @@ function describe({ tool, family, table, chain, chains }: ForwardHook): {
   };
 }
 
-function isDropped(hook: ForwardHook, packet: Packet): boolean {
+function isDropped(hook: FirewallHook, packet: Packet): boolean {
   if (hook.family !== "inet" && hook.family !== packet.family) return false;
   return (follow(hook, hook.chain, packet, 0) ?? hook.policy) === "drop";
 }
 
 /** Returns a chain's verdict, or undefined if the packet returns from it. */
 function follow(
-  hook: ForwardHook,
+  hook: FirewallHook,
   chain: string,
   packet: Packet,
   depth: number,
 ): "accept" | "drop" | "isolate" | undefined {
   if (depth > MAX_DEPTH) return undefined;
   for (const { matches, action } of hook.chains.get(chain) ?? []) {
-    if (!matches.every((match) => holds(match, packet))) continue;
+    if (action.kind === "unknown" || !matches.every((match) => holds(match, packet))) continue;
     if ("chain" in action) {
       const verdict = follow(hook, action.chain, packet, depth + 1);
       if (verdict !== undefined || action.kind === "goto") return verdict;
@@ -134,7 +136,10 @@ function isMeant(chain: string, matches: readonly Match[]): boolean {
   return names("input") && (names("output") || chain.startsWith("filter-forward-in__"));
 }
 
-/** A match on addresses holds only if it does for the whole subnet. */
+/**
+ * A match on addresses holds only if it does for the whole subnet. One on a port, a mark or the like concerns only
+ * some of the bridge's traffic, so it does not hold.
+ */
 function holds({ field, values, isNegated }: Match, { bridge, family, subnet }: Packet): boolean {
   switch (field) {
     case "input":
@@ -144,7 +149,13 @@ function holds({ field, values, isNegated }: Match, { bridge, family, subnet }: 
       return values.includes("new") !== isNegated;
     case "family":
       return values.includes(family === "ip" ? "ipv4" : "ipv6") !== isNegated;
-    case "address": {
+    case "destination type":
+    case "protocol":
+    case "port":
+    case "unknown":
+      return false;
+    case "source":
+    case "destination": {
       // firewalld rejects IPv4-mapped addresses, which `containsCidr` would take for IPv4.
       if (subnet === undefined || values.some((value) => isIpv6(value) !== isIpv6(subnet)))
         return false;
@@ -157,35 +168,4 @@ function holds({ field, values, isNegated }: Match, { bridge, family, subnet }: 
       return prefixes.every(isApart);
     }
   }
-}
-
-/** Returns the other programs' chains at the forward hook, or undefined if they cannot be read. */
-async function readHooks(): Promise<ForwardHook[] | undefined> {
-  const chains = readCommand("nft", "--json", "list", "chains");
-  if (chains === undefined) return undefined;
-  const hooks: ForwardHook[] = [];
-  for (const { family, table, chain } of parseNft(chains)) {
-    // nft parses its arguments as commands, and another program has chosen the name.
-    if (table.startsWith("ringwall") || !/^[\w./-]+$/.test(table)) continue;
-    // nft does not show the options of iptables' own rules.
-    const saved = `${table} ${chain}` === "filter FORWARD" ? readSaved("iptables", family) : [];
-    if (saved.length > 0) {
-      hooks.push(...saved);
-      continue;
-    }
-    const listing = readCommand("nft", "--json", "list", "table", family, table);
-    if (listing === undefined) return undefined;
-    hooks.push(...parseNft(listing).filter((hook) => hook.chain === chain));
-  }
-  for (const family of ["ip", "ip6"]) {
-    // Listing a legacy table that does not exist would create it.
-    const tables = await readLocalFile(`/proc/net/${family}_tables_names`);
-    if (/^filter$/m.test(tables ?? "")) hooks.push(...readSaved("iptables-legacy", family));
-  }
-  return hooks;
-}
-
-function readSaved(tool: "iptables" | "iptables-legacy", family: string): ForwardHook[] {
-  const program = `${family}tables-${tool === "iptables" ? "nft" : "legacy"}-save`;
-  return parseIptables(tool, family, readCommand(program, "-t", "filter") ?? "");
 }

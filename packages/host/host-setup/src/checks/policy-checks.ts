@@ -1,4 +1,4 @@
-/** Checks this host's stored policy: its backend, and what its routes and its rules by interface and name need. */
+/** Checks this host's stored policy: its backend, other firewalls in its way, and what its routes and its rules by interface and name need. */
 
 import { matchesInterface } from "@ringwall/addresses";
 import { ANY_WORKLOAD, FileStore } from "@ringwall/agent";
@@ -10,6 +10,7 @@ import type { Variables } from "../agent-settings.ts";
 import { readNamesView } from "../running-agent.ts";
 import { isOnlyInFile, patternsIn } from "../stored-policy.ts";
 import { type Check, fail, listed, ok, warn } from "./check.ts";
+import { readInputChecks } from "./input-check.ts";
 import { readResolverChecks } from "./resolver-check.ts";
 import { timestampChecks } from "./timestamp-check.ts";
 
@@ -35,6 +36,7 @@ export async function policyChecks(
     ...(isInFile ? fileBackendChecks(isEnforced) : []),
     ...interfaceChecks(interfaces, network.names),
     ...(record ? await readResolverChecks(environment, record.policy, network) : []),
+    ...(record ? await readInputChecks(record.policy, network) : []),
     ...(await timestampChecks(record ? ownRoutes(record.policy) : [])),
     ...(await nameChecks(environment, domains.length > 0)),
   ];

@@ -10,13 +10,13 @@ import {
   type Direction,
   FAMILIES,
   type Family,
-  FIRST_PACKETS_ONLY,
   familyOf,
   GUARD_TABLES,
   GUEST_ESSENTIAL,
   GUEST_HOOKS,
   HOST_TRAFFIC,
   MET_LABELS,
+  passLabelled,
   regularChain,
   SetElements,
   type Table,
@@ -60,7 +60,7 @@ export function compileGuestGuard(table: CompiledTable): Table | undefined {
     chains: [
       ...DIRECTIONS.flatMap((direction) => directionChains(direction, perimeter)),
       baseChain("postrouting", { ...POSTROUTING, type: isNode ? "nat" : "filter" }, [
-        ...FIRST_PACKETS_ONLY,
+        ...passLabelled(`${MET_LABELS.outbound.match} ${MET_LABELS.inbound.match}`),
         ...DIRECTIONS.map((direction) => `jump ${direction} comment "${direction}"`),
       ]),
       ...inputChains(table),
@@ -76,7 +76,7 @@ function inputChains({ perimeter, source, options, bindings }: CompiledTable): C
   );
   const toResolvers = resolverRules(perimeter.bridges);
   const beforeHost = baseChain("resolvers", GUEST_HOOKS.container_input, [
-    ...FIRST_PACKETS_ONLY,
+    ...passLabelled(),
     ...toResolvers,
   ]);
   return [
@@ -84,8 +84,7 @@ function inputChains({ perimeter, source, options, bindings }: CompiledTable): C
     // The host's guard spares what these rules label.
     ...(toResolvers.length > 0 ? [beforeHost] : []),
     baseChain("input", INPUT, [
-      ...FIRST_PACKETS_ONLY,
-      `${MET_LABELS.outbound.match} accept comment "evaluated"`,
+      ...passLabelled(MET_LABELS.outbound.match),
       'iif "lo" accept comment "the host itself"',
       ...toResolvers,
       // A flush also removes Docker's NAT, and docker-proxy would connect to the container as the host.

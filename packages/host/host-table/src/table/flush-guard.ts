@@ -13,11 +13,11 @@ import {
   dialledAlwaysAcceptRules,
   EVALUATED_CONNECTION_RULES,
   FAMILIES,
-  FIRST_PACKETS_ONLY,
   GUARD_TABLES,
   GUEST_HOOKS,
   joinRule,
   outboundBaselineRules,
+  passLabelled,
   protocolMatch,
   REDIRECTED_HERE,
   regularChain,
@@ -41,8 +41,6 @@ const RESCUE_SECONDS = 120;
 
 const QUARANTINE_PREFIX = "quarantine_";
 const DROP = 'counter drop comment "not evaluated"';
-const EVALUATED = `${WAS_EVALUATED} accept comment "evaluated"`;
-const TO_A_SERVICE = `${TO_SERVICE.match} accept comment "to a Service"`;
 
 /**
  * Returns the guard for a ruleset, or undefined unless it is enforced. The guard drops a new connection that the
@@ -104,8 +102,7 @@ function inputChains(rules: readonly PolicyRule[], options: CompileOptions): Cha
   ]);
   const input = (name: string, priority: number, ...spared: string[]) =>
     baseChain(name, { hook: "input", priority }, [
-      ...FIRST_PACKETS_ONLY,
-      EVALUATED,
+      ...passLabelled(WAS_EVALUATED, TO_SERVICE.match),
       ...spared,
       `goto ${unevaluated.name} comment "not evaluated"`,
     ]);
@@ -115,8 +112,8 @@ function inputChains(rules: readonly PolicyRule[], options: CompileOptions): Cha
     fallbackChain("fallback_in", rules, "matches"),
     unevaluated,
     ...(isNode && hasGuests
-      ? [input("input", 1, TO_A_SERVICE, mayBeService), input("after_ipvs", AFTER_IPVS + 1)]
-      : [input("input", 1, TO_A_SERVICE)]),
+      ? [input("input", 1, mayBeService), input("after_ipvs", AFTER_IPVS + 1)]
+      : [input("input", 1)]),
   ];
 }
 
@@ -126,33 +123,33 @@ function publishedChains(
   { alwaysAccept = [], isNode, hasGuests }: CompileOptions,
 ): Chain[] {
   const published = regularChain("published", [
-    EVALUATED,
     ...dialledAlwaysAcceptRules(alwaysAccept),
     'jump fallback_published comment "fallback"',
     DROP,
   ]);
   const toPublished = `${ADDRESSED_HERE} goto ${published.name} comment "published"`;
-  const unlessLabelled = (chain: Chain, label: string): Chain => ({
-    ...chain,
-    rules: [...FIRST_PACKETS_ONLY, `${label} accept comment "labelled"`, ...chain.rules],
-  });
   const beforeSourceNat = { hook: "postrouting", priority: GUEST_HOOKS.inbound.priority + 2 };
+  // The other tables usually label a connection first, which saves a lookup of its route.
+  const afterOtherTables = { hook: "prerouting", priority: GUEST_HOOKS.sources.priority + 1 };
   const hooked =
     isNode && hasGuests
       ? [
-          unlessLabelled(ADDRESSED_NAT_CHAIN, SEEN_BEFORE_NAT.match),
+          {
+            ...ADDRESSED_NAT_CHAIN,
+            rules: [...passLabelled(SEEN_BEFORE_NAT.match), ...ADDRESSED_NAT_CHAIN.rules],
+          },
           baseChain("postrouting", { ...beforeSourceNat, type: "nat" }, [
-            ...FIRST_PACKETS_ONLY,
-            TO_A_SERVICE,
+            ...passLabelled(WAS_EVALUATED, TO_SERVICE.match),
             `ct status dnat ${toPublished}`,
           ]),
         ]
       : [
-          baseChain("addressed", { hook: "prerouting", priority: -198 }, [
-            ...unlessLabelled(ADDRESSED_CHAIN, ADDRESSED_HERE).rules,
+          baseChain("addressed", afterOtherTables, [
+            ...passLabelled(ADDRESSED_HERE, SEEN_BEFORE_NAT.match),
+            ...ADDRESSED_CHAIN.rules,
           ]),
           baseChain("forward", { hook: "forward", priority: 1 }, [
-            ...FIRST_PACKETS_ONLY,
+            ...passLabelled(WAS_EVALUATED),
             toPublished,
           ]),
         ];
@@ -164,8 +161,7 @@ function outputChains(rules: readonly PolicyRule[], options: CompileOptions): Ch
   return [
     fallbackChain("fallback_out", rules, "matches"),
     baseChain("output", { hook: "output", priority: "filter + 11" }, [
-      ...FIRST_PACKETS_ONLY,
-      `${WAS_SENT} accept comment "evaluated"`,
+      ...passLabelled(WAS_SENT),
       ...outboundBaselineRules(alwaysSend, alwaysAccept, hasGuests).filter(
         (rule) => !rule.includes(SET_SENT_LABEL),
       ),

@@ -1,5 +1,12 @@
 import { AgentError, messageOf, Semaphore } from "@ringwall/basics";
-import { encodeAttribute, encodeNumbers, FLAG, netnsOf, RequestSocket } from "@ringwall/netlink";
+import {
+  encodeAttribute,
+  encodeNumbers,
+  FLAG,
+  netnsOf,
+  RequestSocket,
+  withSocket,
+} from "@ringwall/netlink";
 import { OWNER_OPTION } from "../kernel/kernel-options.ts";
 import type { KernelSupport } from "../kernel/kernel-support.ts";
 import { encodeBatch } from "../netlink/batch.ts";
@@ -8,6 +15,7 @@ import {
   asTransaction,
   CHAIN,
   ELEMENT_LIST,
+  isAboutTable,
   MESSAGE,
   parseTableId,
   SET_NAME,
@@ -15,6 +23,7 @@ import {
 } from "../netlink/messages.ts";
 import { dumpsOn } from "../netlink/requests.ts";
 import type { Command } from "../table/commands.ts";
+import { GUARD_TABLES } from "../table/guard.ts";
 import { checkScript, tableScript } from "../table/script.ts";
 import { type Chain, setNames, type Table } from "../table/table.ts";
 import { runNft } from "./run-nft.ts";
@@ -66,10 +75,7 @@ export class FlushGuard {
   constructor(options: FlushGuardOptions) {
     this.#options = options;
     this.#nft = options.nft ?? ["nft"];
-    // `nft list ruleset` prints the name without quotes, so a saved ruleset loses the space and names
-    // another table. With the same name, the kernel would refuse the whole file while the guard is held.
-    const { family, name } = parseTableId(options.table);
-    this.#id = { family, name: `${name} ` };
+    this.#id = ownedId(options.table);
     this.#draft = `${options.table}_draft`;
   }
 
@@ -230,6 +236,24 @@ export class FlushGuard {
       this.#failure = failure;
     });
   }
+}
+
+/** True if a process holds a guard in the network namespace of `nft`. */
+export async function isGuardHeld(nft: readonly string[]): Promise<boolean> {
+  const tables = await withSocket("netfilter", netnsOf(nft), (socket) =>
+    dumpsOn(socket)(MESSAGE.getTables, 0, []),
+  );
+  const guards = Object.values(GUARD_TABLES).map(ownedId);
+  return tables.some((table) => guards.some((guard) => isAboutTable(table, guard)));
+}
+
+/**
+ * Adds a space to the name. `nft list ruleset` prints names without quotes, so a saved ruleset names another
+ * table. With the same name, the kernel would refuse the whole file while the guard is held.
+ */
+function ownedId(table: string): TableId {
+  const { family, name } = parseTableId(table);
+  return { family, name: `${name} ` };
 }
 
 function hasChain(table: Table | undefined, { name, hook }: Chain): boolean {

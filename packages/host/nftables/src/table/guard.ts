@@ -1,7 +1,11 @@
 /** What the layouts of the flush guards share. `FlushGuard` holds them. */
 
-/** The guards of the host's table and of the guests' table. */
-export const GUARD_TABLES = { host: "inet ringwall_guard", guests: "inet ringwall_guard_guests" };
+/** The guards of the host's table, of the guests' table, and of the table for a quarantined host's bridges. */
+export const GUARD_TABLES = {
+  host: "inet ringwall_guard",
+  guests: "inet ringwall_guard_guests",
+  bridges: "bridge ringwall_guard",
+} as const;
 
 /** True for the name of a guard or of its draft, without a family. */
 export function isGuardTable(name: string): boolean {
@@ -9,10 +13,13 @@ export function isGuardTable(name: string): boolean {
 }
 
 /**
- * The first rules of a guard's base chain. Only a connection's first packet goes on. A label cannot
- * show whether a table has seen an untracked or invalid packet, so those pass.
+ * Returns the first rules of a guard's base chain. Only a connection's first packet goes on, unless it matches
+ * one of `labelled`. No label can show whether a table has seen an untracked or invalid packet, so those pass.
  */
-export const FIRST_PACKETS_ONLY: readonly string[] = [
-  'ct status confirmed accept comment "open connection"',
-  'ct state != new accept comment "not a new connection"',
-];
+export function passLabelled(...labelled: readonly string[]): string[] {
+  return [
+    'ct status confirmed accept comment "open connection"',
+    ...labelled.map((match) => `${match} accept comment "labelled"`),
+    'ct state != new accept comment "not a new connection"',
+  ];
+}

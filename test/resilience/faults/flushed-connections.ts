@@ -52,14 +52,15 @@ export async function endsDeniedConnections(estate: GuardedEstate): Promise<stri
       DEADLINE_MS,
     );
   await hear("listening");
-  host.agent.signal("SIGSTOP");
+  // A running agent would keep the host closed.
+  await host.stopAgent("crash");
+  await host.nft("flush", "ruleset");
   try {
-    await host.nft("flush", "ruleset");
     for (const [name, peer] of Object.entries(estate.callers))
       run(peer.host, client(name, host.address()));
     await hear("friend", "stranger");
   } finally {
-    host.agent.signal("SIGCONT");
+    host.startAgent();
   }
   await hearsOnlyFriend();
   await host.stopAgent("crash");

@@ -17,6 +17,7 @@ import {
 } from "../../../packages/host/flow-recorder/src/tables/recording-layout.ts";
 import { compilePortTable } from "../../../packages/host/guest-tables/src/ports/port-table.ts";
 import {
+  type CompiledTable,
   compileTable,
   type TableOptions,
 } from "../../../packages/host/guest-tables/src/table/compile-table.ts";
@@ -118,7 +119,7 @@ export function guestTable(
   guests: GuestRules,
   options: TableOptions,
   engine?: typeof ENGINE,
-): Table {
+): CompiledTable {
   const compiled = compileTable({ ...tableOf(guests), ...(engine && { engine }) }, options);
   if (!compiled.ok) throw new Error([...compiled.refused.values()].join());
   return compiled.table;

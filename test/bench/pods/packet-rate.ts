@@ -1,6 +1,7 @@
 /**
- * Measures the packet rate of one TCP connection between pods on two nodes, in network namespaces. One
- * process holds all sockets and sends a byte back and forth, so no packet waits for the scheduler.
+ * Measures the packet rate of one TCP connection, and the rate of new ones, in network namespaces: between pods
+ * on two nodes, between VMs on two hosts, and between two hosts. One process holds all sockets and sends a
+ * byte back and forth, so no packet waits for the scheduler.
  */
 import { execFile } from "node:child_process";
 import { mkdtemp, rm } from "node:fs/promises";
@@ -18,12 +19,15 @@ import { report } from "../harness.ts";
 
 const ROUNDS = 301;
 const ROUND_TRIPS = 100;
+const CONNECTIONS = 25;
+const SETNS = process.arch === "arm64" ? 268 : 308;
 const PORT = 8081;
 const SIDES = [1, 2] as const;
-const PODS = ["10.244.0.0/16"];
+const PODS = ["10.244.0.0/16", "10.1.0.0/24"];
 const POLICY = allowingOnly(["in", PORT, PODS], ["out", PORT, PODS]);
 
-type Network = "routed" | "bridged";
+const NETWORKS = ["routed", "bridged", "VMs", "hosts"] as const;
+type Network = (typeof NETWORKS)[number];
 
 /** Stands in for kube-proxy, so that conntrack and NAT also run without Ringwall. */
 const KUBE_PROXY = `table inet proxy {
@@ -38,19 +42,32 @@ const LISTEN = `
   exec @ARGV, fileno($s);
 `;
 
-/** Connects to that socket, and passes on both ends in its place. */
+/** Connects to that socket, and passes on both ends, the listener, its own namespace and the address. */
 const CONNECT = `
   use Socket; $^F = 99; alarm 300;
+  my $address = shift;
   open(my $listener, "+<&=", pop) or die $!;
+  open(my $namespace, "<", "/proc/self/ns/net") or die $!;
   socket(my $client, AF_INET, SOCK_STREAM, 0) or die $!;
-  connect($client, pack_sockaddr_in(${PORT}, inet_aton("${podAddress(2)}"))) or die $!;
+  connect($client, pack_sockaddr_in(${PORT}, inet_aton($address))) or die $!;
   accept(my $server, $listener) or die $!;
-  exec @ARGV, fileno($client) . "," . fileno($server);
+  exec @ARGV, join ",", $address, map { fileno $_ } $client, $server, $listener, $namespace;
 `;
 
-/** Prints one line for each round, with each connection's packets per second. A byte acknowledges the one before. */
+/** Prints one line for each round, with each lab's packets and new connections per second. A byte acknowledges the one before. */
 const EXCHANGE = `
-  use Time::HiRes "time";
+  use Socket; use Time::HiRes "time";
+  sub connections {
+    my ($listener, $namespace, $to, $count) = @_;
+    syscall(${SETNS}, $namespace, 0) == 0 or die $!;
+    my $began = time;
+    for (1 .. $count) {
+      socket(my $client, AF_INET, SOCK_STREAM, 0) or die $!;
+      connect($client, $to) && accept(my $server, $listener) or die $!;
+      setsockopt($client, SOL_SOCKET, SO_LINGER, pack("ii", 1, 0)) && close($client) or die $!;
+    }
+    $count / (time - $began);
+  }
   sub rate {
     my ($client, $server, $trips) = @_;
     my $began = time;
@@ -60,8 +77,16 @@ const EXCHANGE = `
     }
     2 * $trips / (time - $began);
   }
-  my @pairs = map { [map { open(my $s, "+<&=", $_) or die $!; $s } split /,/] } @ARGV;
-  print join(" ", map { rate(@$_, 10); rate(@$_, ${ROUND_TRIPS}) } @pairs), "\\n" for 1 .. ${ROUNDS};
+  my @labs = map {
+    my ($address, @fds) = split /,/;
+    my @sockets = map { open(my $s, "+<&=", $_) or die $!; $s } @fds[0 .. 2];
+    [@sockets, 0 + $fds[3], pack_sockaddr_in(${PORT}, inet_aton($address))];
+  } @ARGV;
+  for (1 .. ${ROUNDS}) {
+    my @packets = map { rate(@$_[0, 1], 10); rate(@$_[0, 1], ${ROUND_TRIPS}) } @labs;
+    my @opened = map { connections(@$_[2 .. 4], 5); connections(@$_[2 .. 4], ${CONNECTIONS}) } @labs;
+    print "@packets @opened\\n";
+  }
 `;
 
 /**
@@ -70,31 +95,38 @@ const EXCHANGE = `
  */
 export async function measurePacketRate(baseline: string | undefined): Promise<void> {
   const checkouts = Object.entries({ current: ROOT, ...(baseline && { baseline }) });
-  for (const network of ["routed", "bridged"] as const) {
+  for (const network of NETWORKS) {
     await using stack = new AsyncDisposableStack();
     const labs: Netlab[] = [];
     for (const root of [undefined, ...checkouts.map(([, each]) => each)]) {
       const lab = stack.use(await Netlab.open(`r${labs.length}`));
       await buildNodes(lab, network);
-      if (root !== undefined) await enforce(lab, root);
+      if (root !== undefined) await enforce(lab, root, network, stack);
       labs.push(lab);
     }
-    const rounds = await exchange(labs);
-    const median = (figure: (rates: number[]) => number | undefined) =>
-      percentiles(rounds.map((rates) => figure(rates) ?? 0)).p50;
-    for (const [at, [checkout]] of checkouts.entries()) {
-      report({
-        bench: "pods",
-        case: `packet rate, ${network}`,
-        checkout,
-        unit: "per second",
-        p50: Math.round(median((rates) => rates[at + 1])),
-        samples: ROUNDS,
-        baseline: Math.round(median(([unfiltered]) => unfiltered)),
-        ratio: Number(median((rates) => (rates[at + 1] ?? 0) / (rates[0] ?? 0)).toFixed(3)),
-      });
+    const lines = await exchange(labs, network);
+    for (const [part, name] of ["packet rate", "new connections"].entries()) {
+      const rounds = lines.map((rates) => rates.slice(part * labs.length));
+      const median = (figure: (rates: number[]) => number | undefined) =>
+        percentiles(rounds.map((rates) => figure(rates) ?? 0)).p50;
+      for (const [at, [checkout]] of checkouts.entries()) {
+        report({
+          bench: "pods",
+          case: `${name}, ${network}`,
+          checkout,
+          unit: "per second",
+          p50: Math.round(median((rates) => rates[at + 1])),
+          samples: ROUNDS,
+          baseline: Math.round(median(([unfiltered]) => unfiltered)),
+          ratio: Number(median((rates) => (rates[at + 1] ?? 0) / (rates[0] ?? 0)).toFixed(3)),
+        });
+      }
     }
   }
+}
+
+function hasPods(network: Network): boolean {
+  return network === "routed" || network === "bridged";
 }
 
 function podAddress(side: number): string {
@@ -119,7 +151,7 @@ async function buildNodes(lab: Netlab, network: Network): Promise<void> {
       `ip addr add 10.1.0.${side}/24 dev eth0; ip link set eth0 up`,
       `ip route add default via 10.1.0.${3 - side}`,
       `ip link add pod up type veth peer name eth0 netns ${netnsOf(lab, `pod${side}`)}`,
-      ...(network === "routed"
+      ...(network !== "bridged"
         ? [`ip addr add ${gateway}/32 dev pod; ip route add ${podAddress(side)} dev pod`]
         : [
             "echo 1 > /proc/sys/net/bridge/bridge-nf-call-iptables",
@@ -127,7 +159,7 @@ async function buildNodes(lab: Netlab, network: Network): Promise<void> {
             `ip addr add ${gateway}/24 dev cni0`,
           ]),
     );
-    await runIn(netnsOf(lab, `node${side}`), ["nft", "-f", "-"], KUBE_PROXY);
+    if (hasPods(network)) await runIn(netnsOf(lab, `node${side}`), ["nft", "-f", "-"], KUBE_PROXY);
     await sh(
       `pod${side}`,
       `ip addr add ${podAddress(side)}/24 dev eth0; ip link set eth0 up`,
@@ -136,31 +168,42 @@ async function buildNodes(lab: Netlab, network: Network): Promise<void> {
   }
 }
 
-async function enforce(lab: Netlab, root: string): Promise<void> {
+async function enforce(
+  lab: Netlab,
+  root: string,
+  network: Network,
+  stack: AsyncDisposableStack,
+): Promise<void> {
   for (const side of SIDES) {
     const directory = await mkdtemp(join(tmpdir(), "ringwall-rate-"));
-    const pod = { workload: `pod${side}`, instance: "uid", rules: guestBody(POLICY) };
+    stack.defer(() => rm(directory, { recursive: true, force: true }));
+    const isNode = hasPods(network);
+    const pod = {
+      workload: `pod${side}`,
+      ...(isNode && { instance: "uid" }),
+      rules: guestBody(POLICY),
+    };
     const guests = {
-      bindings: new Map([[podAddress(side), pod]]),
+      bindings: new Map(network === "hosts" ? [] : [[podAddress(side), pod]]),
       bodies: [],
       networks: [`10.244.${side}.0/24`],
       closesUnbound: true,
     };
     const netns = netnsOf(lab, `node${side}`);
-    try {
-      using node = await openNode({ root, netns, directory, policy: POLICY, guests });
-      await node.loadAll();
-    } finally {
-      await rm(directory, { recursive: true, force: true });
-    }
+    const node = stack.use(
+      await openNode({ root, netns, directory, policy: POLICY, guests, isNode }),
+    );
+    node.watch();
+    await node.loadAll();
   }
 }
 
 /** Returns the rates of each round, in the order of the labs. */
-async function exchange(labs: readonly Netlab[]): Promise<number[][]> {
+async function exchange(labs: readonly Netlab[], network: Network): Promise<number[][]> {
+  const [end, address] = network === "hosts" ? ["node", "10.1.0.2"] : ["pod", podAddress(2)];
   const [program = "ip", ...args] = labs.flatMap((lab) => [
-    ...inNetns(netnsOf(lab, "pod2"), ["perl", "-e", LISTEN]),
-    ...inNetns(netnsOf(lab, "pod1"), ["perl", "-e", CONNECT]),
+    ...inNetns(netnsOf(lab, `${end}2`), ["perl", "-e", LISTEN]),
+    ...inNetns(netnsOf(lab, `${end}1`), ["perl", "-e", CONNECT, address]),
   ]);
   const { stdout } = await promisify(execFile)(program, [...args, "perl", "-e", EXCHANGE]);
   return stdout

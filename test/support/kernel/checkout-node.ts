@@ -19,6 +19,8 @@ interface NodeOptions {
   readonly guests: GuestTable;
   /** Runs in place of nft, in the namespace. Default: nft. */
   readonly nft?: readonly string[];
+  /** Default: true. */
+  readonly isNode?: boolean;
 }
 
 /** One run of a node's agent. The tables stay when it is disposed of. */
@@ -31,6 +33,8 @@ export interface CheckoutNode extends Disposable {
   readFlows(): ReturnType<Awaited<ReturnType<typeof Agent.createFlowSource>>["kernel"]["read"]>;
   /** Does all of that, in the agent's order. */
   loadAll(): Promise<void>;
+  /** Holds the flush guards, as a running agent does. Nothing is repaired. */
+  watch(): void;
 }
 
 export async function openNode(options: NodeOptions): Promise<CheckoutNode> {
@@ -44,7 +48,8 @@ export async function openNode(options: NodeOptions): Promise<CheckoutNode> {
     ...("Conntrack" in agent ? {} : ({ conntrack: inNetns(netns, ["conntrack"]) } as object)),
     ip: inNetns(netns, ["ip"]),
   };
-  const kind = { hasGuests: true, isNode: true, logPerSecond: 0 };
+  const { isNode = true } = options;
+  const kind = { hasGuests: isNode || guests.bindings.size > 0, isNode, logPerSecond: 0 };
   const host = new agent.NftablesBackend({ ...shared, compile: kind });
   const guestBackend = new agent.NftablesGuestBackend({
     ...shared,
@@ -70,13 +75,16 @@ export async function openNode(options: NodeOptions): Promise<CheckoutNode> {
     },
     async readFlows() {
       await flows.outbound?.kernel.read(nowS);
-      await guestFlows.kernel.read(nowS);
+      if (kind.hasGuests) await guestFlows.kernel.read(nowS);
       return flows.kernel.read(nowS);
     },
     async loadAll() {
-      await node.loadGuests();
+      if (kind.hasGuests) await node.loadGuests();
       await node.loadHost();
       await node.readFlows();
+    },
+    watch() {
+      for (const backend of [host, guestBackend]) backend.watch(() => undefined);
     },
     [Symbol.dispose]() {
       host.close();

@@ -8,7 +8,7 @@ import {
 import { Protocol, RuleAction, RuleDirection, RuleTier } from "@ringwall/wire";
 import { type AuthoredRule, authoredRules } from "./authored-rules.ts";
 import { isMarkerRuleset } from "./cluster/marker-ruleset.ts";
-import { type EntryPorts, entriesKey, portsOfEntries } from "./entry-ports.ts";
+import { type EntryPorts, entriesKey, matchesNothing, portsOfEntries } from "./entry-ports.ts";
 import { peerPrefixes } from "./except.ts";
 import type { ActionName, EntrySpec, PeerSpec, RuleSpec, RulesetSpec, TierName } from "./model.ts";
 import { authoredQuarantineRole } from "./quarantine/rule-role.ts";
@@ -184,11 +184,13 @@ function withoutExcept(peers: readonly PeerSpec[], context: CompileContext): rea
 }
 
 function portsOf(
-  { services: names = [], entries: own = [] }: RuleSpec,
+  { services: names = [], entries: own = [], action }: RuleSpec,
   { services, ports: cache }: CompileContext,
 ): readonly EntryPorts[] {
-  const entries =
+  const all =
     names.length === 0 ? own : [...names.flatMap((name) => services.get(name) ?? []), ...own];
+  const isVoid = (entry: EntrySpec) => matchesNothing(entry, action);
+  const entries = all.some(isVoid) ? all.filter((entry) => !isVoid(entry)) : all;
   if (cache === undefined) return portsOfEntries(entries);
   const key = entriesKey(entries);
   const known = cache.get(key);

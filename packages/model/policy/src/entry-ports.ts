@@ -5,7 +5,7 @@ import {
   parseProtocol,
   protocolHasPorts,
 } from "@ringwall/wire";
-import type { EntrySpec } from "./model.ts";
+import type { ActionName, EntrySpec } from "./model.ts";
 import { type PortSpan, parsePorts } from "./ports.ts";
 
 /** Ports of one protocol of a rule. */
@@ -50,6 +50,27 @@ export function portsOfEntries(entries: readonly EntrySpec[]): readonly EntryPor
     protocol,
     ports: everyPort ? NONE : sortSpans(ports),
   }));
+}
+
+/** Returns the key of an entry's `ports: []` or `types: []`, which only older documents can have. */
+export function emptyListKey({
+  protocol: name,
+  ports,
+  types,
+}: EntrySpec): "ports" | "types" | undefined {
+  if (ports?.length !== 0 && types?.length !== 0) return undefined;
+  const protocol = parseProtocol(name);
+  if (protocol === undefined) return undefined;
+  if (ports?.length === 0 && protocolHasPorts(protocol)) return "ports";
+  return types?.length === 0 && protocol === Protocol.ICMP ? "types" : undefined;
+}
+
+/**
+ * True for an entry that matches nothing in a rule with this action. An empty list allows nothing. In a
+ * deny or pass rule it still matches everything, because a later rule could otherwise open more.
+ */
+export function matchesNothing(entry: EntrySpec, action: ActionName = "allow"): boolean {
+  return action === "allow" && emptyListKey(entry) !== undefined;
 }
 
 /** Parses port ranges, skipping invalid ones. */

@@ -7,6 +7,7 @@ export {
 } from "@ringwall/wire";
 export { type AdmitOptions, admit, admitTree } from "./admission/admit.ts";
 export { authoredPeerFindings } from "./admission/authored-peers.ts";
+export { findVoidAllows } from "./admission/empty-lists.ts";
 export { findInUse } from "./admission/in-use.ts";
 export { TreeValidator } from "./admission/tree-validator.ts";
 export { append } from "./append.ts";
@@ -122,7 +123,7 @@ export {
 export { rulesetDocument } from "./documents/ruleset-document.ts";
 export { rulesetText } from "./documents/ruleset-text.ts";
 export { documentCostFinding } from "./documents/yaml-cost.ts";
-export { type EntryPorts, portsOfEntries } from "./entry-ports.ts";
+export { type EntryPorts, emptyListKey, matchesNothing, portsOfEntries } from "./entry-ports.ts";
 export { peerPrefixes, subtractPrefixes } from "./except.ts";
 export {
   downgradeUnlessWritten,

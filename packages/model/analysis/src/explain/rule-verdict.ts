@@ -10,7 +10,12 @@ import type {
   RuleSpec,
   RulesetSpec,
 } from "@ringwall/policy";
-import { authoredQuarantineRole, authoredRuleId, portsOfEntries } from "@ringwall/policy";
+import {
+  authoredQuarantineRole,
+  authoredRuleId,
+  matchesNothing,
+  portsOfEntries,
+} from "@ringwall/policy";
 import { ruleId, withQuarantineRole } from "@ringwall/rendered";
 import {
   formatIcmpTypes,
@@ -161,7 +166,9 @@ function matchEntries(
     ...(rule.entries ?? []).map((entry) => ({ text: entryText(entry), entry })),
   ].map((each) => ({ ...each, protocol: parseProtocol(each.entry.protocol) }));
   const ours = named.filter((each) => each.protocol === protocol || each.protocol === Protocol.ANY);
-  const matching = ours.filter(({ entry }) => coversAny(entry, spans));
+  const matching = ours.filter(
+    ({ entry }) => !matchesNothing(entry, rule.action) && coversAny(entry, spans),
+  );
   if (ours.length === 0) {
     const all = [...new Set(named.map(({ entry }) => entry.protocol.trim().toLowerCase()))];
     const reason = `it allows ${all.join(", ") || "no protocol"}, not ${protocolName(protocol)}`;
@@ -170,7 +177,11 @@ function matchEntries(
     const isIcmp = protocol === Protocol.ICMP;
     const allowed = ours.flatMap(({ entry }) => (isIcmp ? entry.types : entry.ports) ?? []);
     const asked = isIcmp ? typesText(spans) : spans[0]?.start;
-    const reason = `it allows ${isIcmp ? "type" : "port"} ${allowed.join(", ")}, not ${asked}`;
+    const noun = isIcmp ? "type" : "port";
+    const reason =
+      allowed.length === 0
+        ? `its list of ${noun}s is empty, so it allows none`
+        : `it allows ${noun} ${allowed.join(", ")}, not ${asked}`;
     misses.push({ check: "port", reason });
   }
   return {

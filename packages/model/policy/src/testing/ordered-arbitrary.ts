@@ -62,7 +62,7 @@ const entry: fc.Arbitrary<EntrySpec> = fc.oneof(
     protocol: fc.constant("icmp"),
     types: fc.subarray(["echo-request", "timestamp-request", "v6-128", "8"], { maxLength: 2 }),
   }),
-  fc.record({ protocol: fc.constantFrom("gre", "47", "esp", "vrrp", "89") }),
+  fc.record({ protocol: fc.constantFrom("tcp", "icmp", "gre", "47", "esp", "vrrp", "89") }),
   fc.constant({ protocol: "any" }),
 );
 

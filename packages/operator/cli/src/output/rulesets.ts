@@ -4,6 +4,7 @@ import {
   authoredRules,
   DEFAULT_PRIORITY,
   type EntrySpec,
+  emptyListKey,
   type RuleList,
   type RulesetSpec,
 } from "@ringwall/policy";
@@ -11,7 +12,9 @@ import type { Out } from "./out.ts";
 import type { Column } from "./table.ts";
 
 /** Formats an entry as `tcp/80,443`, `icmp/echo-request` or `gre`. */
-export function entryText({ protocol, ports = [], types = [] }: EntrySpec): string {
+export function entryText(entry: EntrySpec): string {
+  const { protocol, ports = [], types = [] } = entry;
+  if (emptyListKey(entry) !== undefined) return `${protocol}/[]`;
   const details = [...ports, ...types];
   return details.length === 0 ? protocol : `${protocol}/${details.join(",")}`;
 }

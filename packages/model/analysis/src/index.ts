@@ -22,10 +22,15 @@ export {
 } from "./connections/connection-matrix.ts";
 export {
   type FleetExemptions,
+  type HostExemptions,
   onlyFallbacks,
   SSH_FALLBACK,
 } from "./connections/exemption-rules.ts";
-export { type NarrowedFallback, narrowedFallbacks } from "./connections/narrowed-fallbacks.ts";
+export {
+  type NarrowedFallback,
+  narrowedFallbacks,
+  restrictedFallbacks,
+} from "./connections/narrowed-fallbacks.ts";
 export { changesOnceEnforced } from "./connections/once-enforced.ts";
 export { type OpenFallback, openFallbacks } from "./connections/open-fallbacks.ts";
 export type { OutboundChange, OutboundChanges } from "./connections/outbound-changes.ts";

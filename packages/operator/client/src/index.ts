@@ -47,6 +47,7 @@ export {
   previewFrozenAgents,
 } from "./change/frozen-agents.ts";
 export { runLiveTests } from "./change/live-tests.ts";
+export { findLockOuts, type LockOut, previewLockOuts } from "./change/lock-outs.ts";
 export {
   modeEffect,
   modeLines,
@@ -114,6 +115,7 @@ export {
 } from "./fleet/status.ts";
 export { isStopped, shownState } from "./fleet/stopped.ts";
 export { unmatchedText } from "./fleet/unmatched.ts";
+export { findUpgradeChanges, type UpgradeChanges } from "./fleet/upgrade-changes.ts";
 export { type ContainerFlow, splitContainerFlows } from "./flows/container-flows.ts";
 export {
   agoText,
@@ -160,6 +162,7 @@ export {
   type RecordedFlows,
 } from "./flows/flows.ts";
 export { suggestPolicies } from "./flows/suggest-policies.ts";
+export type { RulesetSuggestion } from "./flows/suggest-rulesets.ts";
 export {
   type SuggestionQuery,
   suggestForFlows,

@@ -1,12 +1,14 @@
-/** Finds the changes that can lock an administrator out. */
+/** Finds the rules and changes that can lock an administrator out. */
 import type { Configuration, PortRange, WorkloadSpec } from "@ringwall/policy";
 import { RuleDirection } from "@ringwall/wire";
 import { exemptRanges } from "../fleet/fleet-model.ts";
-import { ComparedFleet } from "./compared-fleet.ts";
+import { ComparedFleet, type RuleGroup } from "./compared-fleet.ts";
 import type { FleetExemptions } from "./exemption-rules.ts";
 import { intersectGrants } from "./grants.ts";
 import { narrowChange } from "./narrow-change.ts";
 import { subtractGrants } from "./sweep-ports.ts";
+
+const direction = RuleDirection.INBOUND;
 
 /** Fallback ports that some hosts close to at least one source. */
 export interface NarrowedFallback {
@@ -29,21 +31,34 @@ export function narrowedFallbacks(
     weakened,
     exemptions,
   });
-  const direction = RuleDirection.INBOUND;
-  return fleet
-    .ruleGroups()
-    .filter(fleet.touchedGroups(direction))
-    .flatMap((group) => {
-      const fallback = fleet.profiles[group.profile]?.exemptions?.inbound.fallback ?? [];
-      if (!group.is || fallback.length === 0) return [];
-      const watched = exemptRanges(fallback).map((range) => ({
-        ...range,
-        peers: fleet.classes.all,
-      }));
-      const ports = [undefined, ...fleet.patterns(group, direction)].flatMap((condition) => {
-        const { older, newer } = fleet.allowed(group, direction, condition);
-        return [...subtractGrants(intersectGrants(watched, older), newer).values()].flat();
-      });
-      return ports.length === 0 ? [] : [{ ports, workloads: group.ids }];
+  return lostPorts(fleet, fleet.ruleGroups().filter(fleet.touchedGroups(direction)));
+}
+
+/** Returns the fallback ports that enforced hosts close to at least one source. Throws FleetTooLargeError. */
+export function restrictedFallbacks(
+  configuration: Configuration,
+  workloads: readonly WorkloadSpec[],
+  exemptions: FleetExemptions,
+): NarrowedFallback[] {
+  const fleet = new ComparedFleet(undefined, configuration, workloads, { exemptions });
+  return lostPorts(
+    fleet,
+    fleet.ruleGroups().map((group) => ({ ...group, was: false })),
+  );
+}
+
+function lostPorts(fleet: ComparedFleet, groups: readonly RuleGroup[]): NarrowedFallback[] {
+  return groups.flatMap((group) => {
+    const fallback = fleet.profiles[group.profile]?.exemptions?.inbound.fallback ?? [];
+    if (!group.is || fallback.length === 0) return [];
+    const watched = exemptRanges(fallback).map((range) => ({
+      ...range,
+      peers: fleet.classes.all,
+    }));
+    const ports = [undefined, ...fleet.patterns(group, direction)].flatMap((condition) => {
+      const { older, newer } = fleet.allowed(group, direction, condition);
+      return [...subtractGrants(intersectGrants(watched, older), newer).values()].flat();
     });
+    return ports.length === 0 ? [] : [{ ports, workloads: group.ids }];
+  });
 }

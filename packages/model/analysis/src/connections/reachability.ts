@@ -7,13 +7,13 @@ import type {
   WorkloadSpec,
 } from "@ringwall/policy";
 import { append } from "@ringwall/policy";
-import { RuleAction, RuleDirection } from "@ringwall/wire";
+import { type Protocol, RuleAction, RuleDirection } from "@ringwall/wire";
 import { type FleetModel, RULES_ONLY } from "../fleet/fleet-model.ts";
 import { routesOf } from "./address-classes.ts";
 import { type BitSet, EMPTY, membersOf, memberTest } from "./bit-set.ts";
 import { ComparedFleet, type Endpoint } from "./compared-fleet.ts";
 import { ANY_PATTERN, splitByCondition } from "./conditions.ts";
-import { allPeers, type Grant, intersectGrants } from "./grants.ts";
+import { allowedPeers, allPeers, type Grant, intersectGrants } from "./grants.ts";
 import { Senders } from "./senders.ts";
 import { subtractGrants } from "./sweep-ports.ts";
 
@@ -114,6 +114,13 @@ export class Reachability {
   outOf(at: number, name?: string): InboundAccess {
     const { after } = this.#fleet;
     return this.#accessOf(after.grants(this.#profileOf(at), RuleDirection.OUTBOUND, name));
+  }
+
+  /** True if a workload's outbound rules allow a port at every address. */
+  sendsAnywhere(at: number, protocol: Protocol, port: number): boolean {
+    const { after, classes } = this.#fleet;
+    const grants = after.grants(this.#profileOf(at), RuleDirection.OUTBOUND);
+    return allowedPeers(grants, protocol, port) === classes.all;
   }
 
   /**

@@ -5,6 +5,7 @@ import { FlowAnswer, FlowGapKind, FlowGapSchema, FlowVerdict } from "@ringwall/w
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { checkFlowsSync, type FlowCheck } from "./check-flows.ts";
+import { currentVerdicts } from "./current-verdicts.ts";
 import { FlowTable } from "./flow-table.ts";
 import { DAY_S } from "./stored-day.ts";
 import { suggestRules } from "./suggest-rules.ts";
@@ -191,4 +192,61 @@ describe("suggested rules", () => {
       { numRuns: 200 },
     );
   });
+});
+
+describe("a flow that passed only through the fallback", () => {
+  const ssh = { from: "10.0.0.2", port: 22, party: WEB, more: { verdict: FlowVerdict.FALLBACK } };
+  const listing = (role) => {
+    const rule = {
+      peers: [{ workloads: { role: [role] } }],
+      entries: [{ protocol: "tcp", ports: ["22"] }],
+    };
+    return enforced({
+      ...EMPTY,
+      rulesets: [{ name: "ssh", scope: { role: ["db"] }, rules: [rule] }],
+    });
+  };
+
+  it("survives enforcement", () => {
+    expect(check([ssh], enforced(EMPTY)).verdict).toBe("safe");
+  });
+
+  it("is cut by a rule that lists its port for others", () => {
+    const table = new FlowTable();
+    table.put(dayRecord("db-1", DAY, [ssh]));
+    const input = {
+      before: enforced(EMPTY),
+      workloads: WORKLOADS,
+      table,
+      span: SPAN,
+      missing: () => [],
+    };
+    expect(checkFlowsSync({ ...input, after: listing("bastion") }).broken).toMatchObject([
+      { port: 22 },
+    ]);
+    expect(checkFlowsSync({ ...input, after: listing("web") }).verdict).toBe("safe");
+  });
+
+  it("gets the verdict of today's rules", () => {
+    const table = new FlowTable();
+    table.put(dayRecord("db-1", DAY, [ssh]));
+    const [flow] = table.flowsTo("db-1", SPAN);
+    const verdicts = [EMPTY, listing("web"), listing("bastion")].map(
+      (configuration) =>
+        currentVerdicts(configuration, WORKLOADS, table, ["db-1"])("db-1", flow).verdict,
+    );
+    expect(verdicts).toEqual([FlowVerdict.FALLBACK, FlowVerdict.ALLOWED, FlowVerdict.NOT_ALLOWED]);
+  });
+
+  it.each([FlowVerdict.FALLBACK, FlowVerdict.ALWAYS_ACCEPTED])(
+    "gets a rule for the verdict %i",
+    (verdict) => {
+      const table = new FlowTable();
+      table.put(dayRecord("db-1", DAY, [{ ...ssh, more: { verdict } }]));
+      const request = { table, span: SPAN, fleet: WORKLOADS, selector: {}, configuration: EMPTY };
+      expect(suggestRules({ ...request, coversAlwaysAccepted: () => true }).rulesets).toMatchObject(
+        [{ rules: [{ entries: [{ ports: ["22"] }] }] }],
+      );
+    },
+  );
 });

@@ -24,6 +24,8 @@ export interface FlowSource {
   readonly table: FlowTable;
   readonly span: Span;
   readonly isDenied: (workload: string, flow: ObservedFlow) => boolean;
+  /** True for a workload whose always-accepted flows should get rules all the same. Default: for none. */
+  readonly coversAlwaysAccepted?: ((workload: string) => boolean) | undefined;
 }
 
 /**
@@ -31,14 +33,14 @@ export interface FlowSource {
  * `allow` writes the rule, or returns why it cannot.
  */
 export function allowNeededFlows<Reason extends string>(
-  { table, span, isDenied }: FlowSource,
+  { table, span, isDenied, coversAlwaysAccepted }: FlowSource,
   workload: string,
   allow: (flow: ObservedFlow) => Reason | undefined,
 ): OmittedFlow<Reason>[] {
   const left = new Map<OmittedFlow<Reason>["reason"], ObservedFlow[]>([["denied", []]]);
   const allowed = new Set<string>();
   for (const flow of table.flowsTo(workload, span)) {
-    if (flow.verdict === FlowVerdict.ALWAYS_ACCEPTED) continue;
+    if (flow.verdict === FlowVerdict.ALWAYS_ACCEPTED && !coversAlwaysAccepted?.(workload)) continue;
     let reason: OmittedFlow<Reason>["reason"] | undefined;
     if (isDenied(workload, flow)) reason = "denied";
     else if (flow.answer === FlowAnswer.UNANSWERED) continue;

@@ -5,7 +5,12 @@ import { protocolName } from "@ringwall/wire";
 import { createDenyTest, type RuleDocuments } from "./denied-by-rule.ts";
 import { FleetIndex, type Labelled, type Labels } from "./fleet-index.ts";
 import type { FlowTable, Span } from "./flow-table.ts";
-import { allowNeededFlows, type OmittedFlow, type RulesetLimit } from "./omitted-flows.ts";
+import {
+  allowNeededFlows,
+  type FlowSource,
+  type OmittedFlow,
+  type RulesetLimit,
+} from "./omitted-flows.ts";
 import { protocolOf, recordedPort } from "./protocol.ts";
 import { deletedGuests } from "./replicas.ts";
 import {
@@ -21,7 +26,7 @@ import type { ObservedFlow } from "./stored-day.ts";
 import { suggestedNames } from "./suggested-names.ts";
 
 /** The input of `suggestRules`. */
-export interface SuggestionRequest {
+export interface SuggestionRequest extends Pick<FlowSource, "coversAlwaysAccepted"> {
   /** The flows. The rules are written for the table's direction. */
   readonly table: FlowTable;
   readonly span: Span;
@@ -51,7 +56,7 @@ export interface RulePairs {
 export interface Suggestion {
   readonly rulesets: readonly RulesetSpec[];
   readonly pairs: readonly RulePairs[];
-  /** Always-accept ports are not listed, nor are unanswered flows unless a rule denies them. */
+  /** Flows that never need a rule are not listed, nor are unanswered ones unless a rule denies them. */
   readonly omitted: readonly OmittedFlow<RulesetLimit>[];
   /** The addresses and prefixes in the rules that also admit workloads, such as `0.0.0.0/0`. */
   readonly prefixesWithWorkloads: readonly string[];
@@ -92,7 +97,7 @@ export function suggestRules(request: SuggestionRequest): Suggestion {
     const draft = drafts.get(key) ?? new RulesetDraft(scope);
     const allowed: Call[] = [];
     const namesOf = suggestedNames(table.flowsTo(id, span));
-    const left = allowNeededFlows({ table, span, isDenied }, id, (flow) => {
+    const left = allowNeededFlows({ ...request, isDenied }, id, (flow) => {
       const target = targetOf(flow);
       if (target === undefined) return "other-protocol";
       if (isEmpty(scope)) return "no-labels";

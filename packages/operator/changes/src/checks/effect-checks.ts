@@ -1,6 +1,7 @@
 /** The checks of what a change does to hosts. */
 import { count, OperatorError } from "@ringwall/basics";
-import type { Check } from "./facts.ts";
+import { formatIdList } from "@ringwall/client";
+import type { Check, CheckOptions } from "./facts.ts";
 
 /** Refuses a route that would take over a Service that Ringwall needs. */
 export const essential: Check = ({ essential: [first, ...lines] = [] }) =>
@@ -57,6 +58,30 @@ export const frozen: Check = ({ modes }, { expectFrozen = 0 }) => {
     data: { frozen: ids },
   });
 };
+
+/** Requires a way back, or a reason, for a change that closes a fallback port such as SSH to some sources. */
+export const lockedOut: Check = ({ lockOuts = [], lacksDeadline }, options) => {
+  if (lockOuts.length === 0 || acceptsLockOuts(options)) return undefined;
+  const { size } = new Set(lockOuts.flatMap(({ workloads }) => workloads));
+  const reason = `this could lock you out of ${size === 0 ? "enforced hosts" : count(size, "enforced host")}`;
+  const where = (ids: readonly string[]) =>
+    ids.length === 0 ? "; no registrar answers to tell on which hosts" : ` on ${formatIdList(ids)}`;
+  return new OperatorError("refused", `${reason}; nothing was written`, {
+    reason,
+    lines: lockOuts.map(
+      ({ ports, workloads }) => `fewer sources reach ${ports}${where(workloads)}`,
+    ),
+    hint: lacksDeadline
+      ? "check that the rules still let you in, then add --override REASON"
+      : "add --confirm-within 10m, check that you still get in, and run `ringwall confirm`; or add --override REASON",
+    data: { lockOuts },
+  });
+};
+
+/** True if `lockedOut` passes whatever a change does. */
+export function acceptsLockOuts({ confirmWithin, override }: CheckOptions): boolean {
+  return confirmWithin !== undefined || Boolean(override);
+}
 
 /** Refuses to remove a host that is connected, or can still log in. */
 export const members: Check = ({ members: hosts = [] }, { override }) =>

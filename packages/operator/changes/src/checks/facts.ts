@@ -1,5 +1,5 @@
 import type { FindingLine, OperatorError } from "@ringwall/basics";
-import type { Change, FlowImpact, GuardSetting, ModeEffect } from "@ringwall/client";
+import type { Change, FlowImpact, GuardSetting, LockOut, ModeEffect } from "@ringwall/client";
 import type { Plan } from "@ringwall/declared";
 import type { Reverts } from "../git/reverted-commits.ts";
 import type { PlanResult } from "../repo/make-plan.ts";
@@ -23,6 +23,10 @@ export interface ChangeFacts {
   /** What the change's routes would take over although Ringwall needs it. */
   readonly essential?: readonly string[];
   readonly modes?: ModeEffect;
+  /** The fallback ports, such as SSH, that the change closes to some sources. */
+  readonly lockOuts?: readonly LockOut[];
+  /** True if the command has no `--confirm-within`. */
+  readonly lacksDeadline?: boolean;
   /** The hosts that a change of the registry would remove while they are still part of the fleet. */
   readonly members?: readonly { readonly id: string; readonly isConnected: boolean }[];
   /**
@@ -48,6 +52,8 @@ export interface CheckOptions {
   /** Numbers of the commits that may be reverted. */
   readonly undo?: readonly string[];
   readonly override?: string;
+  /** Milliseconds until the change is rolled back unless it is confirmed. */
+  readonly confirmWithin?: number;
   readonly expectClosed?: number;
   readonly expectFrozen?: number;
   readonly expectUnenforced?: number;

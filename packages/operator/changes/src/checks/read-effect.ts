@@ -2,32 +2,45 @@ import { type FindingLine, OperatorError } from "@ringwall/basics";
 import {
   type Comparison,
   findEssentialServices,
+  type LockOut,
   type ModeEffect,
   modeEffect,
   previewFrozenAgents,
+  previewLockOuts,
 } from "@ringwall/client";
 
 /** What a change of the documents does to hosts, as far as it could be found out. */
 export interface EffectFacts {
   readonly essential: readonly string[];
   readonly modes: ModeEffect;
+  readonly lockOuts: readonly LockOut[];
   readonly unchecked: readonly FindingLine[];
 }
 
 /**
  * Loads what the checks need. A change of modes needs the registry. Any other only gets a warning
  * while that is down, so that an operator can still commit. Throws OperatorError.
+ *
+ * @param checksLockOuts False if the change may lock somebody out, which spares reading the fleet.
  */
-export async function readEffect(comparison: Comparison): Promise<EffectFacts> {
+export async function readEffect(
+  comparison: Comparison,
+  checksLockOuts = true,
+): Promise<EffectFacts> {
   const essential = await findEssentialServices(comparison.operator, comparison.change);
   const modes = await modeEffect(comparison);
-  try {
-    const agents = await previewFrozenAgents(comparison);
-    return { essential, modes: { ...modes, ...agents }, unchecked: [] };
-  } catch (error) {
+  const unchecked: FindingLine[] = [];
+  const warn = (what: string) => (error: unknown) => {
     if (!(error instanceof OperatorError) || error.code === "interrupted") throw error;
-    const message = `could not check whether all agents support these rules: ${error.message}`;
-    const warning = { file: "", line: 0, path: "", rule: "unchecked", message, warning: true };
-    return { essential, modes, unchecked: [warning] };
-  }
+    const message = `could not check whether ${what}: ${error.message}`;
+    unchecked.push({ file: "", line: 0, path: "", rule: "unchecked", message, warning: true });
+    return undefined;
+  };
+  const agents = await previewFrozenAgents(comparison).catch(
+    warn("all agents support these rules"),
+  );
+  const lockOuts = checksLockOuts
+    ? await previewLockOuts(comparison).catch(warn("SSH stays open on enforced hosts"))
+    : [];
+  return { essential, modes: { ...modes, ...agents }, lockOuts: lockOuts ?? [], unchecked };
 }

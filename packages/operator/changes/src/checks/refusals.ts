@@ -2,7 +2,7 @@
 import type { OperatorError } from "@ringwall/basics";
 import { changeLimitError } from "@ringwall/client";
 import { revertError } from "../git/reverted-commits.ts";
-import { closed, essential, frozen, members, unenforced } from "./effect-checks.ts";
+import { closed, essential, frozen, lockedOut, members, unenforced } from "./effect-checks.ts";
 import type { ChangeFacts, Check, CheckOptions } from "./facts.ts";
 import {
   destructive,
@@ -46,6 +46,7 @@ const CHECKS: readonly { readonly check: Check; readonly stopsPreview: boolean }
   listed(members),
   listed(tests),
   listed(flows),
+  listed(lockedOut),
 ];
 
 /** Runs every check on what is known about a change. */

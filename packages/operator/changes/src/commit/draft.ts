@@ -15,7 +15,6 @@ export interface CommitOptions extends CheckOptions {
   readonly dryRun?: boolean;
   readonly author?: string;
   readonly owner?: readonly string[];
-  readonly confirmWithin?: number;
 }
 
 /** A change that a command has made from the live tree. */

@@ -13,6 +13,7 @@ import {
   wireFindings,
 } from "@ringwall/client";
 import type { CommitAccepted, CommitSummary } from "@ringwall/wire";
+import { acceptsLockOuts } from "../checks/effect-checks.ts";
 import type { ChangeFacts } from "../checks/facts.ts";
 import { readEffect } from "../checks/read-effect.ts";
 import { findRefusals, firstRefusal } from "../checks/refusals.ts";
@@ -73,7 +74,10 @@ export async function makeChange<Draft extends ChangeDraft>(
     const comparison = new Comparison(operator, change, draft.known);
     // The preview needs everything, so the requests can overlap with the parsing.
     if (change.dryRun) comparison.withModel().catch(() => undefined);
-    const effect = await readEffect(comparison);
+    const effect = await readEffect(
+      comparison,
+      !change.editsQuarantines && !acceptsLockOuts(options),
+    );
     const refusals = await passChecks({ ...drafted, ...effect }, options, draft);
     const modes = withWeakened(effect.modes, draft.weakens?.(effect.modes) ?? []);
     await draft.beforeSending?.(change);

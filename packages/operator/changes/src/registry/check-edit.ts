@@ -4,6 +4,7 @@ import {
   Comparison,
   checkListedFlowImpact,
   countTests,
+  findLockOuts,
   findLogins,
   fleetTestFindings,
   type GuardSetting,
@@ -111,11 +112,13 @@ async function readVerdicts(
   const failed = countTests(tree) === 0 ? [] : fleetTestFindings(tree, workloads, after);
   const removed = draft.removed.filter((id) => !gone.has(id));
   const running = gone.size > 0 ? workloadsAfter(workloads, { ...draft, removed }) : after;
+  const relabelled = labelChangeSides(sides, workloads, running);
+  const hasChanges = relabelled.after.inventory.length > 0;
   return {
+    lockOuts: hasChanges ? await findLockOuts(comparison, relabelled) : [],
+    lacksDeadline: true,
     tests: wireFindings(failed, () => undefined),
-    flows:
-      base.guard &&
-      (await readFlows(context, base.guard, labelChangeSides(sides, workloads, running))),
+    flows: base.guard && (await readFlows(context, base.guard, relabelled)),
   };
 }
 

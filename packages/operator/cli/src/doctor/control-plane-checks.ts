@@ -31,6 +31,7 @@ import {
 import type { Survey } from "../survey.ts";
 import { readGuestChecks } from "./guest-checks.ts";
 import { serviceListChecks } from "./service-list-check.ts";
+import { upgradeChecks } from "./upgrade-checks.ts";
 
 const DISCOVERY_MS = 700;
 
@@ -80,6 +81,7 @@ export async function inspectControlPlane(
     checks.push(
       ...(await readGuestChecks(operator, statuses)),
       ...(await serviceListChecks(operator)),
+      ...(await upgradeChecks(operator, statuses)),
     );
     return { checks, facts, hasOneHost: statuses.filter(({ host }) => host === "").length === 1 };
   } catch (error) {

@@ -4,12 +4,14 @@ import type {
   NetworkPolicy,
   OmittedFlow,
   PolicySuggestion,
+  RulesetSuggestion,
   SkippedWorkload,
   Suggestion,
 } from "@ringwall/client";
 import {
   type ContainerFlow,
   count,
+  formatIdList,
   isAggregated,
   namesText,
   targetText,
@@ -82,10 +84,16 @@ export function suggestionFormatter({
 }
 
 /** Lists the flows that suggested rulesets do not cover, and the peers that need a review. */
-export function rulesetNoteLines(suggestion: WithLeftOut<Suggestion>): readonly string[] {
+export function rulesetNoteLines(suggestion: RulesetSuggestion): readonly string[] {
   return [
     ...omittedLines(suggestion.omitted),
     ...section("review: these prefixes also admit workloads", suggestion.prefixesWithWorkloads),
+    ...section(
+      "review: a rule for these ports ends their fallback for all other sources",
+      suggestion.endsFallback.map(
+        ({ ports, workloads }) => `${ports} on ${formatIdList(workloads)}`,
+      ),
+    ),
     ...nameHintLines(suggestion),
   ];
 }

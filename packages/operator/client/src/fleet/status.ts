@@ -102,3 +102,14 @@ export async function tryListStatus(
     throw error;
   }
 }
+
+/** Asks once whether a gateway answers, for a command that must not wait for one. */
+export async function hasGateway(operator: Operator): Promise<boolean> {
+  try {
+    await operator.call("status.list", { limit: 1 }, { once: true });
+    return true;
+  } catch (error) {
+    if (error instanceof OperatorError) return false;
+    throw error;
+  }
+}

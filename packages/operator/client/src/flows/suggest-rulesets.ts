@@ -1,7 +1,10 @@
 /** Rulesets that would allow recorded flows. */
 import {
+  type FleetModel,
   type FlowRule,
+  narrowedFallbacks,
   type ObservedFlow,
+  onlyFallbacks,
   ruleForFlow,
   type Suggestion,
   type SuggestionRequest,
@@ -9,7 +12,9 @@ import {
 } from "@ringwall/analysis";
 import { OperatorError } from "@ringwall/basics";
 import { ContainerPools } from "@ringwall/policy";
-import { type FleetSnapshot, readFleet } from "../fleet/fleet.ts";
+import { withSizeLimitError } from "../change/connection-effect.ts";
+import { assumedExemptions, groupByPorts, type LockOut } from "../change/lock-outs.ts";
+import { type FleetSnapshot, readFleet, readFleetModel } from "../fleet/fleet.ts";
 import type { Operator } from "../operator.ts";
 import { readSelector } from "../text/read-selector.ts";
 import { type ContainerFlow, splitContainerFlows } from "./container-flows.ts";
@@ -37,11 +42,19 @@ export type WithLeftOut<Result extends { readonly omitted: readonly unknown[] }>
 /** A query together with its fleet. */
 export type FleetRequest = Omit<SuggestionRequest, "table"> & { readonly pools: ContainerPools };
 
-/** Suggests rulesets, and counts the workloads whose flow data has gaps. Throws OperatorError. */
+/** Rulesets for the recorded flows, and what to know before applying them. */
+export interface RulesetSuggestion extends WithLeftOut<Suggestion> {
+  /** The number of workloads whose flow data has gaps. */
+  readonly gaps: number;
+  /** The fallback ports that the rulesets list, and so close to all other sources. */
+  readonly endsFallback: readonly LockOut[];
+}
+
+/** Suggests rulesets. Throws OperatorError. */
 export async function suggestRulesets(
   operator: Operator,
   query: SuggestionQuery,
-): Promise<WithLeftOut<Suggestion> & { readonly gaps: number }> {
+): Promise<RulesetSuggestion> {
   const { selector, sinceMs, outbound } = query;
   const [snapshot, found] = await Promise.all([
     readFleet(operator),
@@ -53,9 +66,27 @@ export async function suggestRulesets(
     request.span,
     request.pools,
   );
-  const suggestion = suggestRules({ ...request, table: flows.table });
+  const model = await readFleetModel(operator, snapshot.registry.workloads);
+  // An administrator may shorten a host's always-accept list at any time. A guest's exemptions are built in.
+  const coversAlwaysAccepted = (id: string) => !outbound && snapshot.records.get(id)?.host === "";
+  const suggestion = suggestRules({ ...request, table: flows.table, coversAlwaysAccepted });
   const gaps = new Set(found.missing.map(({ workload }) => workload)).size;
-  return { ...suggestion, omitted: [...suggestion.omitted, ...flows.omitted], gaps };
+  const endsFallback = outbound ? [] : endedFallbacks(snapshot, model, suggestion);
+  return { ...suggestion, omitted: [...suggestion.omitted, ...flows.omitted], gaps, endsFallback };
+}
+
+/** Returns the fallback ports that new rulesets close to some sources once their hosts are enforced. */
+function endedFallbacks(
+  { configuration: before }: FleetSnapshot,
+  model: FleetModel,
+  { rulesets }: Suggestion,
+): LockOut[] {
+  const after = { ...before, rulesets: [...before.rulesets, ...rulesets] };
+  const enforced = model.workloads.map((each) => ({ ...each, enforced: true }));
+  const exemptions = onlyFallbacks(assumedExemptions(model));
+  return groupByPorts(
+    withSizeLimitError(() => narrowedFallbacks(before, after, enforced, exemptions)),
+  );
 }
 
 /** Returns the narrowest ruleset for some flows of one workload. Undefined if their other end was an unknown container. */

@@ -11,6 +11,7 @@ import { mergeBeforeAfter } from "../change/before-after.ts";
 import { type ConnectionEffect, computeConnectionEffect } from "../change/connection-effect.ts";
 import { readFleetModel } from "../fleet/fleet.ts";
 import { listWorkloads } from "../fleet/registry.ts";
+import { hasGateway } from "../fleet/status.ts";
 import { type Operator, unwrapResponse } from "../operator.ts";
 import { readConfigTree } from "../tree/config-tree.ts";
 import type { LiveFile } from "../tree/live-file.ts";
@@ -69,13 +70,7 @@ async function readModel(
   operator: Operator,
   records: readonly WorkloadRecord[],
 ): Promise<FleetModel> {
-  try {
-    await operator.call("status.list", { limit: 1 }, { once: true });
-  } catch (error) {
-    if (error instanceof OperatorError) return new FleetModel(records);
-    throw error;
-  }
-  return readFleetModel(operator, records);
+  return (await hasGateway(operator)) ? readFleetModel(operator, records) : new FleetModel(records);
 }
 
 function enforcedBy(configuration: Configuration, specs: readonly WorkloadSpec[]): Set<string> {

@@ -1,7 +1,7 @@
 import { hostOf, sharedNodeOf } from "@ringwall/analysis";
 import { Isolation, type Quarantine, servingTags, standardQuarantines } from "@ringwall/policy";
 import { serviceOf } from "@ringwall/routes";
-import { readBridgeAddresses } from "@ringwall/wire";
+import { readBridgeAddresses, readHostFacts, type WorkloadStatus } from "@ringwall/wire";
 import type { FleetSnapshot } from "../fleet/fleet.ts";
 
 /** What quarantines cut off besides their own workloads. */
@@ -16,10 +16,16 @@ export interface QuarantineImpact {
   readonly networks: readonly string[];
   /** Services that lose their last endpoint. */
   readonly services: readonly string[];
+  /** Their fallback ports, such as `tcp/22`, which a quarantine closes like any other. Absent if there are none. */
+  readonly fallbackPorts?: readonly string[];
 }
 
 /** Finds what else is cut off if these quarantines are added. */
-export function findImpact(fleet: FleetSnapshot, added: readonly Quarantine[]): QuarantineImpact {
+export function findImpact(
+  fleet: FleetSnapshot,
+  added: readonly Quarantine[],
+  statuses: readonly WorkloadStatus[] = [],
+): QuarantineImpact {
   const { configuration, records, workloads } = fleet;
   const ids = new Set(added.map(({ workload }) => workload));
   const hosts = [...ids]
@@ -32,7 +38,14 @@ export function findImpact(fleet: FleetSnapshot, added: readonly Quarantine[]): 
   };
   const others = standardQuarantines(configuration).filter(({ workload }) => !ids.has(workload));
   const remaining = servedWith([...others, ...added]);
+  const fallback = statuses
+    .filter(({ workload }) => ids.has(workload))
+    .map(({ facts }) => readHostFacts(facts))
+    .flatMap(({ fallback = [], alwaysAccept }) =>
+      fallback.filter((port) => !alwaysAccept?.includes(port)),
+    );
   return {
+    ...(fallback.length > 0 && { fallbackPorts: [...new Set(fallback)] }),
     hosts: hosts.map(({ id }) => id),
     guests: residentsOf(fleet, ids),
     bridges: [...new Set(hosts.flatMap(({ attributes }) => readBridgeAddresses(attributes)))],

@@ -123,6 +123,7 @@ async function draftDeletion(
   return {
     change: { base: tree, puts: [], removals, message },
     uses: () => [],
+    facts: { lacksDeadline: true },
     report: ({ change, commit }) => ({
       data: { deleted },
       lines: [

@@ -124,7 +124,7 @@ async function isolate(session: Session, target: string, options: QuarantineOpti
       const hosts = selectWorkloads(fleet, target);
       const quarantines = planQuarantines(fleet, hosts, options.allow ?? []);
       confirmCount(target, quarantines, options);
-      const alsoCut = findImpact(fleet, quarantines);
+      const alsoCut = findImpact(fleet, quarantines, statuses);
       if (!isAnnounced) {
         const { keepConnections } = findQuarantineGaps(fleet, statuses, quarantines, isRendered);
         session.out.lines(impactLines(alsoCut, keepConnections.length === 0));

@@ -79,7 +79,7 @@ async function suggest(session: Session, selector: string, options: SuggestOptio
   const query = { selector, sinceMs: nowMs - since, nowMs, groupBy, outbound };
   if (format === "networkpolicy") return printPolicies(session, query);
   const suggestion = await suggestRulesets(operator, query);
-  const { rulesets, pairs, prefixesWithWorkloads, omitted, gaps } = suggestion;
+  const { rulesets, pairs, prefixesWithWorkloads, omitted, gaps, endsFallback } = suggestion;
   out.note(rulesetNoteLines(suggestion));
   if (rulesets.length === 0) {
     throw new OperatorError(
@@ -100,7 +100,13 @@ async function suggest(session: Session, selector: string, options: SuggestOptio
       repo,
       rulesetDocuments(rulesets, (each) => textOf([each])),
     ));
-  const data = { rulesets, pairs, omitted: omittedJson(omitted), prefixesWithWorkloads };
+  const data = {
+    rulesets,
+    pairs,
+    omitted: omittedJson(omitted),
+    prefixesWithWorkloads,
+    endsFallback,
+  };
   out.result({ ...data, ...(written && { written }) }, () =>
     written ? writtenLines(written) : verbatim(textOf(rulesets)),
   );

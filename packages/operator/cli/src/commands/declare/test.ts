@@ -36,7 +36,7 @@ export function testCommand(context: CommandContext): Command {
     .description(
       "Runs a tree's ConnectionTests documents against the current workloads, and names the cause of " +
         "each failure. A denial holds only if the end that denies is enforced, and its agent is connected, " +
-        "filters packets and reports no fault. Always-accept and always-send ports count as open, and a test " +
+        "filters packets and reports no fault. Exempt ports and open fallback ports count as open, and a test " +
         "must also hold for guests that are not filtered, masqueraded or on a quarantined host." +
         "\nExits with 1 if a test fails. A test that matches no workload fails.",
     )

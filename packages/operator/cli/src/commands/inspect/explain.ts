@@ -144,7 +144,11 @@ async function explain(
       at === 0 || lines.length === 0 ? lines : ["", ...lines],
     );
   });
-  return overall;
+  // A connection that another firewall drops is neither working nor denied by the rules.
+  const gaps = groups.flatMap(({ example }) => example?.gaps ?? []);
+  return gaps.some(({ kind }) => kind === "other-firewall")
+    ? { ...overall, mayPass: true }
+    : overall;
 }
 
 /** Leaves out `cause`, which only repeats a part of `reason`. */

@@ -79,6 +79,10 @@ export function gapLines(gaps: QuarantineGaps): string[] {
 /** Formats the impact as an indented list, followed by an empty line. */
 export function impactLines(impact: QuarantineImpact, isCertain: boolean): string[] {
   const lines = [
+    ...titledList(
+      "SSH and other fallback ports, except from --allow and always-accept",
+      impact.fallbackPorts ?? [],
+    ),
     ...titledList("all containers, VMs and routed networks behind these hosts", impact.hosts),
     ...titledList("their guests", impact.guests),
     ...titledList("their container bridges", impact.bridges),

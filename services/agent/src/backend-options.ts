@@ -59,6 +59,7 @@ export async function readBackendOptions(
 /** Reads the options for the traffic that needs no rule. Throws AgentError `option-invalid`. */
 export async function loadExemptions(
   values: AgentOptions,
+  stateDir: string | undefined,
   isInPod: boolean,
   log: AgentLog,
 ): Promise<HostExemptions> {
@@ -67,7 +68,7 @@ export async function loadExemptions(
     alwaysSend: await readListOption(values.alwaysSend),
     fallbackPorts: await readListOption(values.fallbackPorts),
     resolvers: parseResolvers(values.dnsResolvers).addresses,
-    stateDir: values.backend === "nftables" ? values.stateDir : undefined,
+    stateDir: values.backend === "nftables" ? stateDir : undefined,
     isInPod,
     log,
   });

@@ -185,7 +185,12 @@ export class AgentProcess {
     this.#bootId = await readBootId();
     await this.#startBootGate(gateSettings, workloads[0]?.workload ?? "");
     const isInPod = processEnvironment.RINGWALL_POD_NAMESPACE !== undefined;
-    const exemptions = await loadExemptions(own, isInPod, this.#observers.log);
+    const exemptions = await loadExemptions(
+      own,
+      workloads[0]?.stateDir,
+      isInPod,
+      this.#observers.log,
+    );
     this.#exemptions = exemptions;
     if (dnsOptions !== undefined) {
       // Taking the lock has reported a directory that cannot be used.

@@ -36,7 +36,7 @@ const SANDBOX = [
 ];
 
 const PATH_VARIABLE = /^RINGWALL_(ANNOTATIONS|GUESTS|ESTATE|KEYS|NATS_(CREDS|CA|CERT|KEY))$/;
-const LIST_OR_PATH_VARIABLE = /^RINGWALL_ALWAYS_(ACCEPT|SEND)$/;
+const LIST_OR_PATH_VARIABLE = /^RINGWALL_(ALWAYS_(ACCEPT|SEND)|FALLBACK_PORTS)$/;
 
 /** Returns no check on a machine that does not use their units. */
 export function agentUnitChecks(): Check[] {

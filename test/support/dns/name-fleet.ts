@@ -32,6 +32,14 @@ outbound:
   - peers: [{ cidr: 0.0.0.0/0 }, { cidr: "::/0" }]
     entries: ${entriesFor(53)}
 ---
+# The node also asks resolvers that are not its own.
+kind: Ruleset
+name: dns-node
+scope: dns=server names=yes
+outbound:
+  - peers: [{ cidr: 0.0.0.0/0 }, { cidr: "::/0" }]
+    entries: ${entriesFor(53)}
+---
 kind: Ruleset
 name: dns-servers
 scope: dns=server

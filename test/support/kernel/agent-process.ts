@@ -39,6 +39,13 @@ export interface AgentOptions {
   readonly environment?: Readonly<Record<string, string>>;
 }
 
+/** Returns a wrapper that makes a file the agent's only list of resolvers. `ip netns exec` keeps the mounts private. */
+export function withResolvConf(file: string): string[] {
+  const script = `mount --bind "$0" /etc/resolv.conf
+    if [ -d /run/systemd/resolve ]; then mount -t tmpfs tmpfs /run/systemd/resolve; fi; exec "$@"`;
+  return ["sh", "-ec", script, file];
+}
+
 /** The real agent, running in a host's network namespace. It has no bus unless `natsUrl` is set. */
 export class AgentProcess {
   readonly #child: ChildProcess;

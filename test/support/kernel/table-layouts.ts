@@ -1,7 +1,7 @@
 /** Every kind of table that the agent loads. */
 import { create } from "@bufbuild/protobuf";
 import { nameSetName } from "@ringwall/domain-names";
-import { parseAlwaysAccept, type Table } from "@ringwall/nftables";
+import { DNS, dnsTo, parseAlwaysAccept, type Table, trafficOf } from "@ringwall/nftables";
 import { peerSet } from "@ringwall/rendered";
 import { ContainerNetworkSchema, Protocol, PublishedPortSchema } from "@ringwall/wire";
 import { GUEST_FLOW_LAYOUT } from "../../../packages/host/flow-recorder/src/guests/guest-layout.ts";
@@ -35,6 +35,8 @@ interface Layout {
   /** A dynamic set and an element that fits it. */
   readonly dynamic?: readonly [set: string, element: string];
 }
+
+const RESOLVERS = ["10.0.0.53", "fd00::53"];
 
 const allowing = (from: string[]) => enforced([{ to: "tcp 80", from }]);
 const ordered = (peers: string[]) =>
@@ -238,8 +240,13 @@ export const LAYOUTS: readonly Layout[] = [
       compileRuleset(quarantined(allowing(peers), "node", "far"), {
         hasGuests: true,
         isNode: true,
-        alwaysAccept: parseAlwaysAccept("tcp/22,udp/60000-61000,icmp,vrrp"),
-        agent: { uid: 990, ports: [4222] },
+        alwaysAccept: parseAlwaysAccept(
+          "tcp/22,udp/60000-61000,icmp,vrrp,tcp/9100@10.0.0.0/24,icmp@fd00::/64,any@192.0.2.1",
+        ),
+        alwaysSend: dnsTo(RESOLVERS),
+        fallback: parseAlwaysAccept("tcp/80,tcp/2379-2380,udp/500").map(trafficOf),
+        fallbackSend: DNS.map(trafficOf),
+        agent: { uid: 990, ports: [4222], resolvers: RESOLVERS },
       }),
   },
   {

@@ -31,8 +31,11 @@ export function exempts(
   });
 }
 
-/** True if a rule's entry lists a port. One for a whole protocol lists none. */
-export function listsPort(entry: EntrySpec, protocol: number, port: number): boolean {
-  const ranges = nameOf(entry) === nameOfNumber(protocol) ? portsOf(entry) : undefined;
-  return ranges?.some(({ start, end }) => start <= port && port <= end) ?? false;
+/** True if a rule's entries list a port. They list none if one of them is for the whole protocol. */
+export function listsPort(entries: readonly EntrySpec[], protocol: number, port: number): boolean {
+  const lists = entries.filter((entry) => nameOf(entry) === nameOfNumber(protocol)).map(portsOf);
+  return (
+    !lists.includes(undefined) &&
+    lists.some((ranges) => ranges?.some(({ start, end }) => start <= port && port <= end))
+  );
 }

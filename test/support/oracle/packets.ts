@@ -98,8 +98,7 @@ export class PacketOracle {
     const byFallback: EndVerdict = { allowed: true, rule: undefined, exemption: "fallback" };
     if (!isInbound) return deciding.some(({ tier }) => tier === "admin") ? verdict : byFallback;
     const isListed = rules.some(
-      ({ action, entries }) =>
-        action === "allow" && entries.some((entry) => listsPort(entry, protocol, port)),
+      ({ action, entries }) => action === "allow" && listsPort(entries, protocol, port),
     );
     if (isListed || deciding.length > 0) return verdict;
     if (verdict.rule === undefined) return byFallback;

@@ -156,4 +156,28 @@ kernelSuite("rules by domain name behind systemd-resolved, without --dns-resolve
     const opened = async () => network.reached(await network.expectAnswers());
     await eventually("the former server opens nothing", opened, (calls) => calls.length === 0);
   });
+
+  it("without a rule, DNS passes only to the upstream server and to a link's", async () => {
+    const { network, node } = fleet;
+    const dns = (address) => `timeout 1 bash -c ': </dev/tcp/${address}/53' && echo open || true`;
+    const expectDns = (address, outcome) =>
+      eventually(
+        `DNS to ${address}`,
+        () => node.sh(dns(address)),
+        (text) => text.trim() === outcome,
+      );
+    const resolvectl = (line) => node.run(...wrapper, "resolvectl", ...line.split(" "));
+    await fleet.ringwall("delete ruleset dns-node --wait=90");
+    await startResolved(RESOLVERS.remote[0]);
+    await network.awaitOpening(paths);
+    await expectDns(UNTRUSTED[1], "");
+    await expectDns(UNTRUSTED[0], "");
+    await resolvectl("domain eth0 ~allowed.test");
+    await resolvectl(`dns eth0 ${UNTRUSTED[0]}`);
+    await expectDns(UNTRUSTED[0], "open");
+    await network.awaitOpening(paths);
+    await resolvectl("revert eth0");
+    await expectDns(UNTRUSTED[0], "");
+    await network.expectAnswers(paths);
+  });
 });

@@ -1,6 +1,7 @@
 // Draws the random parts of verdicts.test.ts: host settings and policies.
 import type { SeededRandom } from "@ringwall/testkit";
-import { HOSTS, OUTSIDER } from "../../../support/agreement/probes.ts";
+import { HOSTS, isIpv6, OUTSIDER } from "../../../support/agreement/probes.ts";
+import type { Exemptions } from "../../../support/oracle/exemptions.ts";
 
 /** A protocol and port that every host serves. ICMP has port 0. */
 export interface Target {
@@ -18,7 +19,12 @@ export interface Translation {
 
 /** What an administrator has set up on a host, outside the policy. */
 export interface HostSettings {
-  readonly alwaysAccept: readonly Target[];
+  /** The entries of the agent's options, as it reports them. */
+  readonly alwaysAccept: readonly string[];
+  readonly alwaysSend: readonly string[];
+  readonly fallback: readonly string[];
+  /** The content of resolv.conf. */
+  readonly resolvers: readonly string[];
   readonly translations: readonly Translation[];
   readonly extraAddresses: readonly { readonly address: string; readonly device: string }[];
 }
@@ -44,6 +50,7 @@ export const PORTS = [
 ];
 export const TARGETS: readonly Target[] = [...PORTS, { protocol: "icmp", port: 0 }];
 
+const LOCAL_RESOLVER = "127.0.0.1";
 const ROLES = ["web", "api", "db"] as const;
 const ZONES = ["east", "west"] as const;
 
@@ -71,10 +78,34 @@ export function drawSettings(chance: SeededRandom, host: string): HostSettings {
     { address: `10.1.1.${number}`, device: "eth0" },
     { address: `10.1.2.${number}`, device: "lo" },
   ];
+  const withPrefix = ({ protocol, port }: Target) =>
+    `${protocol}/${port}${chance.happens(0.6) ? `@${chance.pick(PREFIXES)}` : ""}`;
+  const machines = [...HOSTS, OUTSIDER].filter((each) => each !== host);
   return {
-    alwaysAccept: chance.some(PORTS, 2),
+    alwaysAccept: chance.some(PORTS, 2).map(withPrefix),
+    alwaysSend: chance.some(PORTS, 1).map(withPrefix),
+    fallback: ["tcp/22", ...chance.some(["tcp/443", "udp/80"], 2)].sort(),
+    resolvers: [
+      ...chance.shuffled(machines.flatMap(baseAddresses)).slice(0, 1),
+      ...(chance.happens(0.4) ? [LOCAL_RESOLVER] : []),
+    ],
     translations,
     extraAddresses: chance.some(extras, 2),
+  };
+}
+
+/** Returns what the manual says that a host with these settings passes without a rule. */
+export function exemptionsOf(settings: HostSettings): Required<Exemptions> {
+  const { alwaysAccept, alwaysSend, fallback, resolvers } = settings;
+  const dns = ["udp/53", "tcp/53"];
+  const lookups = resolvers
+    .filter((address) => address !== LOCAL_RESOLVER)
+    .flatMap((address) => dns.map((each) => `${each}@${address}/${isIpv6(address) ? 128 : 32}`));
+  return {
+    alwaysAccept,
+    alwaysSend: [...lookups, ...alwaysSend],
+    fallback,
+    fallbackSend: resolvers.includes(LOCAL_RESOLVER) ? dns : [],
   };
 }
 

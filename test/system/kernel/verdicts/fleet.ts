@@ -3,11 +3,13 @@ import { dirname, join } from "node:path";
 import { setTimeout } from "node:timers/promises";
 import { DOCUMENT_TYPES, folderOf } from "@ringwall/policy";
 import { eventually } from "@ringwall/testkit";
+import { withResolvConf } from "../../../support/kernel/agent-process.ts";
 import { DEADLINE_MS, Lab } from "../../../support/lab/lab.ts";
 import {
   baseAddresses,
   CONTAINER,
   type Document,
+  exemptionsOf,
   HOSTS,
   type HostSettings,
   MACHINES,
@@ -81,15 +83,29 @@ export class VerdictFleet extends Lab {
       await host.nft(natScript(translations));
     }
     this.#settings = settings;
-    const portsOf = (name: string) =>
-      (settings.get(name)?.alwaysAccept ?? [])
-        .map((each) => `${each.protocol}/${each.port}`)
-        .join();
-    for (const name of settings.keys())
-      this.host(name).startAgent({ environment: { RINGWALL_ALWAYS_ACCEPT: portsOf(name) } });
+    for (const [name, { alwaysAccept, alwaysSend, fallback, resolvers }] of settings) {
+      const file = this.file(`${name}-resolv.conf`);
+      await writeFile(file, resolvers.map((address) => `nameserver ${address}\n`).join(""));
+      const environment = {
+        RINGWALL_ALWAYS_ACCEPT: alwaysAccept.join(),
+        RINGWALL_ALWAYS_SEND: alwaysSend.join(),
+        RINGWALL_FALLBACK_PORTS: fallback.join(),
+      };
+      this.host(name).startAgent({ environment, wrapper: withResolvConf(file) });
+    }
+    const hasFacts = (facts: WorkloadJson["facts"], own: HostSettings | undefined) => {
+      if (own === undefined) return false;
+      const { alwaysAccept, alwaysSend, fallback, fallbackSend } = exemptionsOf(own);
+      return (
+        facts.always_accept === alwaysAccept.join() &&
+        facts.always_send === alwaysSend.join() &&
+        facts.fallback === fallback.join() &&
+        facts.fallback_send === fallbackSend.join()
+      );
+    };
     const isReported = ({ id, state, addresses, facts }: WorkloadJson) =>
       state === "SYNCED" &&
-      facts.always_accept === portsOf(id) &&
+      hasFacts(facts, settings.get(id)) &&
       addresses.toSorted().join() === this.addressesOf(id).toSorted().join();
     await this.#untilAll("the agents' reports", isReported);
   }
@@ -103,6 +119,7 @@ export class VerdictFleet extends Lab {
       ...repo,
       `--expect-closed=${planned.modes.closed.length}`,
       "--wait=120",
+      "--override=random policies narrow fallback ports",
     );
     const modes = new Map(policy.map(({ workload, mode }) => [workload, mode]));
     await this.#untilAll(

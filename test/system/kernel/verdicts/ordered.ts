@@ -12,10 +12,10 @@ import {
 import { findUnexpected } from "../../../support/kernel/packet-probes.ts";
 import { PacketOracle } from "../../../support/oracle/packets.ts";
 import { nameOfNumber } from "../../../support/oracle/protocols.ts";
-import { type Document, HOSTS, type HostSettings, OUTSIDER } from "./draw.ts";
+import { type Document, exemptionsOf, HOSTS, type HostSettings, OUTSIDER } from "./draw.ts";
 import type { VerdictFleet } from "./fleet.ts";
 
-/** Number of probes per policy that `explain` is asked about. Each is a call of the CLI. */
+/** Number of probes per policy that `explain` is asked about, and again for SSH and DNS. Each is a call of the CLI. */
 const EXPLAINED = 16;
 
 /**
@@ -41,24 +41,20 @@ export async function checkOrderedPolicy(
   const workloads = drawn.map(
     (each): WorkloadSpec => ({ ...each, presence: "live", addresses: fleet.addressesOf(each.id) }),
   );
-  const oracle = new PacketOracle(configuration, workloads);
-  const passes = (probe: PacketProbe) => {
-    const isAlwaysAccepted = settings
-      .get(probe.to)
-      ?.alwaysAccept.some(
-        ({ protocol, port }) => protocol === nameOfNumber(probe.protocol) && port === probe.port,
-      );
-    return oracle.passes(
-      workloadOf(probe.from),
-      isAlwaysAccepted ? undefined : workloadOf(probe.to),
-      probe,
-    );
-  };
-  const probes = allProbes(
+  const oracle = new PacketOracle(configuration, workloads, (id) => {
+    const own = settings.get(id);
+    return own && exemptionsOf(own);
+  });
+  const passes = (probe: PacketProbe) =>
+    oracle.passes(workloadOf(probe.from), workloadOf(probe.to), probe);
+  const usual = allProbes(
     new Map([...HOSTS, OUTSIDER].map((name) => [name, fleet.addressesOf(name)])),
   );
+  const lookups = usual.filter(({ port }) => port === 123).map((each) => ({ ...each, port: 53 }));
+  const probes = [...usual, ...lookups];
+  const exempt = probes.filter(({ port }) => port === 22 || port === 53);
   const wrong = await findUnexpected(fleet.namespaces, probes, passes);
-  for (const probe of chance.shuffled(probes).slice(0, EXPLAINED)) {
+  for (const probe of [probes, exempt].flatMap((all) => chance.shuffled(all).slice(0, EXPLAINED))) {
     const args = explainArgs(probe);
     const { allowed, reason } = await fleet.read<{ allowed: boolean; reason: string }>(
       "explain",

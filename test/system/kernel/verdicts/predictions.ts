@@ -32,12 +32,19 @@ interface PortRangeJson {
   readonly end: number;
 }
 
+interface ExemptJson {
+  readonly target: string;
+  readonly peer?: string;
+  readonly workloads: readonly string[];
+}
+
 interface Matrix {
   readonly callers: readonly { readonly key: string; readonly cidrs?: readonly string[] }[];
   readonly called: readonly {
     readonly key: string;
     readonly enforced: number;
-    readonly alwaysAccept: readonly { readonly target: string }[];
+    readonly alwaysAccept: readonly ExemptJson[];
+    readonly fallback: readonly ExemptJson[];
   }[];
   readonly cells: readonly (readonly {
     readonly ports: readonly (PortRangeJson & { readonly partly: number })[];
@@ -55,10 +62,7 @@ interface ChangeJson extends Omit<ConnectionChange, "connections"> {
 export interface PlannedConnections {
   readonly opens: readonly ChangeJson[];
   readonly closes: readonly ChangeJson[];
-  readonly alwaysAccept: readonly {
-    readonly target: string;
-    readonly workloads: readonly string[];
-  }[];
+  readonly alwaysAccept: readonly ExemptJson[];
 }
 
 /** Runs `explain` for every caller, destination and target. */
@@ -118,10 +122,8 @@ export async function byMatrix(read: ReadJson): Promise<Prediction> {
   const { callers, called, cells } = await read<Matrix>("matrix", "--group-by", "id");
   return ({ from, source, to }, target) => {
     const column = called.findIndex(({ key }) => key === to);
-    const { enforced, alwaysAccept = [] } = called[column] ?? {};
-    if (enforced === 0 || alwaysAccept.some((each) => each.target === targetText(target))) {
-      return true;
-    }
+    const { enforced, alwaysAccept = [], fallback = [] } = called[column] ?? {};
+    if (enforced === 0 || exempts([...alwaysAccept, ...fallback], source, target)) return true;
     const rows = callers.flatMap(({ key, cidrs = [] }, row) =>
       (from === OUTSIDER ? cidrs.some((cidr) => containsCidr(cidr, source)) : key === from)
         ? [row]
@@ -147,10 +149,8 @@ export function byPlan(
 ): Prediction {
   return (path, target) => {
     const { from, source, to } = path;
-    const isAlwaysOpen = alwaysAccept.some(
-      (each) => each.target === targetText(target) && each.workloads.includes(to),
-    );
-    if (isAlwaysOpen) return true;
+    const own = alwaysAccept.filter(({ workloads }) => workloads.includes(to));
+    if (exempts(own, source, target)) return true;
     const probe = { from: source, to, protocol: protocolOf(target.protocol), port: target.port };
     const lists = (changes: readonly ChangeJson[]) =>
       countCoveringChanges(changes.map(parseChange), probe, from !== OUTSIDER) > 0;
@@ -158,6 +158,13 @@ export function byPlan(
     if (lists(closes)) return side === "before";
     return otherSide(path, target);
   };
+}
+
+function exempts(entries: readonly ExemptJson[], source: string, target: Target): boolean {
+  return entries.some(
+    ({ target: text, peer }) =>
+      text === targetText(target) && (peer === undefined || containsCidr(peer, source)),
+  );
 }
 
 function parseChange(change: ChangeJson): ConnectionChange {

@@ -262,7 +262,8 @@ export class ControlPlane implements AsyncDisposable {
 
   /**
    * Runs `ringwall`, and throws unless it exits with 0. A busy machine can miss the CLI's timeout, so
-   * it repeats an idempotent command that got no answer.
+   * it repeats an idempotent command that got no answer. It overrides the guard against lock-outs, which
+   * most deny rules meet; `ringwall` and `asTyped` do not.
    */
   async succeed(args: readonly string[], stdin = ""): Promise<CommandOutcome> {
     const { code, stdout, stderr } = await eventually(
@@ -272,6 +273,8 @@ export class ControlPlane implements AsyncDisposable {
       READY_MS,
     );
     if (code === 0) return { code, stdout, stderr };
+    if (code === EXIT_CODES.refused && stderr.includes("could lock you out"))
+      return this.succeed([...args, "--override", "the test needs no SSH"], stdin);
     throw new Error(`ringwall ${args.join(" ")} ended with ${code}:\n${stdout}${stderr}`);
   }
 

@@ -1,6 +1,6 @@
 import { describeError, RingwallError } from "@ringwall/basics";
-import { BusError, optionsHelp, serviceOptions } from "@ringwall/bus";
-import { AGENT_OPTIONS } from "./options.ts";
+import { BusError, optionsHelp, type ServiceOptions, serviceOptions } from "@ringwall/bus";
+import { AGENT_OPTIONS, type AgentOptions } from "./options.ts";
 import { AgentProcess } from "./run-agent.ts";
 
 const EXIT_FAILED = 1;
@@ -19,6 +19,14 @@ if (process.argv.includes("--help")) {
   await main();
 }
 
+/** The workloads of an estate share one network, so no kernel can tell them apart. */
+function readOptions(): ServiceOptions<AgentOptions> {
+  const read = (defaults = {}) =>
+    serviceOptions(process.argv.slice(2), { ...defaults, ...process.env }, AGENT_OPTIONS);
+  const options = read();
+  return options.own.estate === "" ? options : read({ [AGENT_OPTIONS.backend.variable]: "file" });
+}
+
 async function main(): Promise<void> {
   const stop = new AbortController();
   const stopped = new Promise<void>((resolve) => {
@@ -27,8 +35,7 @@ async function main(): Promise<void> {
   process.once("SIGTERM", () => stop.abort());
   process.once("SIGINT", () => stop.abort());
   try {
-    const options = serviceOptions(process.argv.slice(2), process.env, AGENT_OPTIONS);
-    const agents = await AgentProcess.start(options, stop.signal);
+    const agents = await AgentProcess.start(readOptions(), stop.signal);
     await stopped;
     await agents.stop();
   } catch (error) {

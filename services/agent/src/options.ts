@@ -10,9 +10,9 @@ export const AGENT_OPTIONS = ownOptions("RINGWALL_", {
   estate: text("", "file that lists several workloads, instead of --workload"),
   stateDir: text("/var/lib/ringwall", "directory of the stored policies"),
   backend: choice(
-    "file",
+    "nftables",
     BACKENDS,
-    "where policies take effect: nftables, or file, which enforces nothing",
+    "where policies take effect: nftables, or file, which enforces nothing and is the default with --estate",
   ),
   annotations: text(
     "",

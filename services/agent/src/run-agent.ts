@@ -11,7 +11,7 @@ import {
   lockStateDirectory,
   NftablesGuestBackend,
   networkDirectoryOf,
-  requireNetlink,
+  requireNftables,
   runtimeDirectoryOf,
 } from "@ringwall/agent";
 import { AgentError, messageOf } from "@ringwall/basics";
@@ -123,7 +123,7 @@ export class AgentProcess {
 
   /**
    * Starts this process's agents, installing stored policies before connecting. Rejects if an
-   * option is invalid, netlink is missing, another agent holds a state directory, or no policy is stored and the
+   * option is invalid, nftables may not be used, another agent holds a state directory, or no policy is stored and the
    * directory is not writable.
    */
   static async start(
@@ -176,7 +176,7 @@ export class AgentProcess {
     const guestOptions = readGuestOptions(own);
     const gateSettings = readBootGateSettings(own, guestOptions, processEnvironment);
     const dnsOptions = readDnsOptions(own);
-    if (own.backend === "nftables") requireNetlink();
+    if (own.backend === "nftables") await requireNftables();
     const locks = workloads.map(({ stateDir }) => this.#lock(() => lockStateDirectory(stateDir)));
     if (own.backend === "nftables") {
       locks.push(this.#lock(async () => lockRuleset(await networkDirectoryOf(processEnvironment))));

@@ -142,9 +142,7 @@ describe.skipIf(missingPrerequisites().length > 0)("host packages under systemd"
 
   it("without koffi's binary the agent exits with an error, and the rules stay", async () => {
     await host.run("systemctl stop ringwall-agent; mv /opt/ringwall/koffi-*.node .");
-    const run = await host.attempt(
-      "timeout 60 ringwall agent run --workload web-1 --backend nftables",
-    );
+    const run = await host.attempt("timeout 60 ringwall agent run --workload web-1");
     expect(run.output).toContain("the module for sockets cannot be loaded");
     expect([0, 124]).not.toContain(run.code);
     await site.expectEnforced();
@@ -165,7 +163,7 @@ describe.skipIf(missingPrerequisites().length > 0)("host packages under systemd"
   it("`ringwall agent run` leaves no agent behind when it is killed", async () => {
     await host.run(`
       systemctl stop ringwall-agent
-      ringwall agent run --workload web-1 --backend nftables >run.log 2>&1 &
+      ringwall agent run --workload web-1 >run.log 2>&1 &
       echo $! >cli.pid`);
     await host.waitFor(
       `read -r agent _ </var/lib/ringwall/lock || true

@@ -52,6 +52,7 @@ async function joinNode(stateDir: string, podToken: string): Promise<string> {
     env: {
       PATH: process.env.PATH,
       RINGWALL_NODE: "node.a",
+      RINGWALL_BACKEND: "file",
       RINGWALL_STATE_DIR: join(plane.directory, stateDir),
       RINGWALL_JOIN: files.join,
       RINGWALL_POD_TOKEN: files.token,

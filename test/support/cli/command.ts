@@ -26,7 +26,11 @@ const NATS_SERVER = natsServerBinary();
 /** Returns this process's environment without the variables that configure Ringwall. */
 export function cleanEnvironment(): NodeJS.ProcessEnv {
   const kept = Object.entries(process.env).filter(([name]) => !/^(RINGWALL|OTEL)_/.test(name));
-  return { ...Object.fromEntries(kept), RINGWALL_NATS_SERVER: NATS_SERVER };
+  return {
+    ...Object.fromEntries(kept),
+    RINGWALL_NATS_SERVER: NATS_SERVER,
+    RINGWALL_BACKEND: "file",
+  };
 }
 
 /**

@@ -31,7 +31,12 @@ function run(main: string, ...argv: readonly string[]) {
 describe.each([
   { name: "the CLI", prefix: "error", main: CLI, argv: ["status"] },
   { name: "a service", prefix: "renderer", main: "services/renderer/src/main.ts", argv: [] },
-  { name: "the agent", prefix: "agent", main: "services/agent/src/main.ts", argv: [] },
+  {
+    name: "the agent",
+    prefix: "agent",
+    main: "services/agent/src/main.ts",
+    argv: ["--backend", "file"],
+  },
 ])("$name", ({ prefix, main, argv }) => {
   it("prints an unexpected error once, with its causes and its stack", () => {
     const { status, stderr } = run(main, ...argv);

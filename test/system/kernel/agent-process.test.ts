@@ -255,6 +255,13 @@ kernelSuite("the agent process", () => {
     expect(code).toBe(1);
   });
 
+  it("exits without the capability also if it has a policy", async () => {
+    await store(policy());
+    await giveAway(directory, stateDir);
+    const { code, errors } = await start({ wrapper: withCapabilities("-all") }).ended;
+    expect([code, errors]).toEqual([1, expect.stringContaining("may not use nftables")]);
+  });
+
   it("stops without netlink, and leaves the loaded rules alone", { tags: "core" }, async () => {
     await server.enforce(policy());
     await store(policyOf(OPEN, []));

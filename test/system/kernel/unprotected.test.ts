@@ -72,12 +72,21 @@ kernelSuite("hosts that are not protected", () => {
 
   afterAll(() => lab?.[Symbol.asyncDispose]());
 
-  it("a host with the default backend is `not enforcing` until its port is closed", {
+  it("a host with the file backend is `not enforcing` until its port is closed", {
     tags: "core",
     timeout: 240_000,
   }, async () => {
     const env = { ...cleanEnvironment(), RINGWALL_KEYS: plane.nats.keysOf("everything") };
-    const args = ["agent", "run", "--nats-url", BUS_URLS.v4, "--workload", "web"];
+    const args = [
+      "agent",
+      "run",
+      "--nats-url",
+      BUS_URLS.v4,
+      "--workload",
+      "web",
+      "--backend",
+      "file",
+    ];
     const plain = spawn(...cliOn(web, ...args), { stdio: ["ignore", "pipe", "ignore"], env });
     let log = "";
     plain.stdout.on("data", (part) => {
@@ -120,10 +129,20 @@ kernelSuite("hosts that are not protected", () => {
 
     plain.kill();
     await once(plain, "exit");
-    const agent = web.startAgent();
-    await expect.poll(async () => (await lab.json("status")).notEnforcing, WAIT).toBeUndefined();
-    expect(await call(office, web.address(), SILENT_MS)).toBe("silent");
-    expect(saying({ log: agent.log, ...(await readOutputs()) })).toEqual([]);
+    // An agent that is told nothing filters.
+    const byDefault = spawn(...cliOn(web, ...args.slice(0, -2)), {
+      stdio: "ignore",
+      env: { ...env, RINGWALL_BACKEND: undefined },
+    });
+    try {
+      await expect.poll(async () => (await lab.json("status")).notEnforcing, WAIT).toBeUndefined();
+      expect(await call(office, web.address(), SILENT_MS)).toBe("silent");
+      expect(saying(await readOutputs())).toEqual([]);
+    } finally {
+      byDefault.kill();
+      await once(byDefault, "exit");
+    }
+    web.startAgent();
   });
 
   it("a quarantine whose bridge table does not load is DEGRADED until it does", {

@@ -78,6 +78,7 @@ function startAgent(name: string, args: readonly string[], token = ""): void {
   const main = program("agent");
   const own = ["--state-dir", join(directory, name), "--nft", join(directory, "no-nft")];
   start(name, process.execPath, [main, ...own, ...args], {
+    RINGWALL_BACKEND: "file",
     RINGWALL_JOIN: token,
     RINGWALL_DRIFT_INTERVAL_MS: "2000",
   });

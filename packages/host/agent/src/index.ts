@@ -84,6 +84,7 @@ export {
   parseIptables,
   parseNft,
   readFirewalls,
+  requireNftables,
 } from "@ringwall/nftables";
 export { readAdmittedProjects } from "@ringwall/rendered";
 export { type ApplyOutcome, type ApplyRequest, applyPolicy } from "./apply.ts";

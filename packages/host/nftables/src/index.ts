@@ -9,7 +9,7 @@ export * from "./driver/table-driver.ts";
 export { adaptVerdictMaps } from "./driver/verdict-maps.ts";
 export type { Casualty } from "./kernel/kernel-options.ts";
 export { KernelSupport } from "./kernel/kernel-support.ts";
-export { readGeneration } from "./netlink/requests.ts";
+export { readGeneration, requireNftables } from "./netlink/requests.ts";
 export * from "./other-firewalls/index.ts";
 export * from "./planner/plan-reload.ts";
 export * from "./planner/plan-update.ts";

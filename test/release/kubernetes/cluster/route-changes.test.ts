@@ -86,7 +86,7 @@ describe("routes with clusterIP while Ringwall and the service move", () => {
           "pay-vm",
           payments.callers[0],
           ["--namespace", "pay", "--services", PAYMENTS],
-          ["--services", PAYMENTS, "--annotations", annotations],
+          ["--backend", "file", "--services", PAYMENTS, "--annotations", annotations],
         ),
       ];
       try {

@@ -3,8 +3,10 @@ import {
   attributesOf,
   encodeNetfilterMessage,
   hasErrno,
+  KernelError,
   netnsOf,
   type RequestSocket,
+  requireNetlink,
   withSocket,
 } from "@ringwall/netlink";
 import { encodeDump, MESSAGE } from "./messages.ts";
@@ -40,4 +42,13 @@ export function readGeneration(nft: readonly string[]): Promise<number | undefin
     ]);
     return replies[0] && attributesOf(replies[0])[GENERATION_ID]?.readUInt32BE(0);
   }).catch(() => undefined);
+}
+
+/** Rejects with an `AgentError` that says why, if this process has no netlink or may not use nftables. */
+export async function requireNftables(): Promise<void> {
+  requireNetlink();
+  const request = encodeNetfilterMessage({ type: MESSAGE.getGeneration });
+  const { failures } = await withSocket("netfilter", undefined, (socket) => socket.send([request]));
+  const refusal = failures.find(({ error }) => hasErrno(error, "EPERM"));
+  if (refusal !== undefined) throw new KernelError("EPERM", "this process may not use nftables");
 }

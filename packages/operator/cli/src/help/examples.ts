@@ -55,7 +55,7 @@ export const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
   serve: ["--keys keys --env prod"],
   "agent join": ["--workload web-1 -f join.txt"],
   "agent revoke": ["web-1", "web-1 --keys keys"],
-  "agent run": ["--workload web-1 --backend nftables"],
+  "agent run": ["--workload web-1"],
   "agent containers": [""],
   "agent status": [""],
   "agent counters": [""],

@@ -90,7 +90,7 @@ async function joinThisHost(session: Session, options: JoinCommandOptions): Prom
       changed
         ? [
             `${workload} has joined; its keys are in ${folder}`,
-            "start it: systemctl restart ringwall-agent, or ringwall agent run --backend nftables",
+            "start it: systemctl restart ringwall-agent, or ringwall agent run",
           ]
         : [
             `${workload} has already joined; its keys are in ${folder}`,

@@ -61,7 +61,7 @@ export async function loadStoredPolicy(options: LocalOptions): Promise<PolicyRec
   const of = options.workload === undefined ? "" : ` of ${options.workload}`;
   throw new OperatorError("refused", `${options.stateDir} holds no policy${of}`, {
     lines: faults,
-    hint: "start the agent to fetch a policy: ringwall agent run --backend nftables",
+    hint: "start the agent to fetch a policy: ringwall agent run",
   });
 }
 

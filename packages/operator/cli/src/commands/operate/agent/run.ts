@@ -12,8 +12,8 @@ export function agentRunCommand(context: CommandContext): Command {
     .summary("run the agent until it is stopped; rules in the kernel stay")
     .description(
       "Runs the agent of this host. It applies the stored policy before it connects.\n" +
-        "Without --backend nftables it is not enforcing: it only writes its rules to a file.\n" +
-        "Options are passed to the agent: --workload, --backend nftables|file, --state-dir, " +
+        "It needs CAP_NET_ADMIN, as root has. With --backend file it blocks nothing, and only writes its rules to a file.\n" +
+        "Options are passed to the agent: --workload, --backend, --state-dir, " +
         "--always-accept, …; `ringwall agent run -- --help` lists them.",
     )
     .argument("[options...]", "options of the agent")

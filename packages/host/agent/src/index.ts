@@ -73,6 +73,7 @@ export {
   findBlockedTraffic,
   formatAlwaysAccept,
   INBOUND_HOOKS,
+  isGuardHeld,
   KernelSupport,
   L4,
   listConnections,

@@ -5,7 +5,9 @@ import { listLinks, type Netns, netnsOf } from "@ringwall/host-network";
 import {
   type DriftReport,
   FAMILIES,
+  FlushGuard,
   fullScript,
+  GUARD_TABLES,
   NEIGHBOUR_DISCOVERY,
   NO_DRIFT,
   setNames,
@@ -61,6 +63,8 @@ export interface BridgeCommands {
  */
 export class BridgeQuarantine {
   readonly #driver: TableDriver;
+  /** A copy of the table. Its failure is not reported, and each repair tries it again. */
+  readonly #guard: FlushGuard;
   readonly #netns: Netns;
   /** True until this process has removed any table that an earlier one left. */
   #mayBeInherited = true;
@@ -71,6 +75,7 @@ export class BridgeQuarantine {
 
   constructor({ nft }: BridgeCommands) {
     this.#driver = new TableDriver({ table: BRIDGE_TABLE, nft });
+    this.#guard = new FlushGuard({ table: GUARD_TABLES.bridges, nft, kernel: this.#driver.kernel });
     this.#netns = netnsOf(nft ?? []);
   }
 
@@ -89,6 +94,7 @@ export class BridgeQuarantine {
   async follow(policy: WorkloadPolicy): Promise<void> {
     const table = compileBridgeTable(policy);
     const { installed } = this.#driver;
+    await this.#guard.follow(table);
     if (table === undefined) {
       this.#clearFailure();
       if (installed !== undefined) await this.remove();
@@ -119,6 +125,7 @@ export class BridgeQuarantine {
   /** Calls `changed` when another process modifies the table. Nothing is watched without a quarantine. */
   watch(changed: TableListener): () => void {
     this.#changed = changed;
+    this.#guard.activate();
     if (this.#driver.installed !== undefined) this.#driver.watch(changed);
     return () => this.close();
   }
@@ -126,6 +133,7 @@ export class BridgeQuarantine {
   /** Stops watching. The table stays. */
   close(): void {
     this.#changed = undefined;
+    this.#guard.close();
     this.#driver.close();
   }
 
@@ -137,6 +145,7 @@ export class BridgeQuarantine {
 
   /** Deletes the table if it exists. */
   async remove(): Promise<void> {
+    await this.#guard.follow(undefined);
     this.#driver.close();
     await this.#driver.removeIfPresent();
     this.#mayBeInherited = false;

@@ -1,4 +1,9 @@
-import { NftablesGuestBackend, removeDnsTable, removeFlowTables } from "@ringwall/agent";
+import {
+  isGuardHeld,
+  NftablesGuestBackend,
+  removeDnsTable,
+  removeFlowTables,
+} from "@ringwall/agent";
 import { localBackend } from "@ringwall/host-setup";
 import { Command, Option } from "commander";
 import { stopIfInterrupted } from "../../../connection/interruption.ts";
@@ -33,6 +38,10 @@ export function agentDownCommand(context: CommandContext): Command {
         await withAgentErrors(() => guests.remove());
         await withAgentErrors(() => removeFlowTables({ nft: [options.nft] }));
         await withAgentErrors(() => removeDnsTable([options.nft]));
+        if (await withAgentErrors(() => isGuardHeld([options.nft])))
+          out.warn(
+            "an agent is running: it drops new connections until it has restored the rules, so stop it first",
+          );
         const removed = [
           ...(before === undefined
             ? []

@@ -13,3 +13,12 @@ if grep -q "$accept" "$file"; then
     s|^\(RINGWALL_ALWAYS_ACCEPT=\)tcp/22\$|\1|
   }" "$file"
 fi
+
+cut='^# yes: cut established .* that a new policy does not allow'
+if grep -q "$cut" "$file"; then
+  sed -i --follow-symlinks "/$cut/{
+    s|.*|# no: keep the open connections that a new policy denies, to drain them by hand.|
+    n
+    s|^\(RINGWALL_CUT_ESTABLISHED=\)no\$|\1yes|
+  }" "$file"
+fi

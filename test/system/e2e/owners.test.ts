@@ -489,7 +489,7 @@ it("a team's connection test is a warning for a quarantine, and stops no later a
   const outcome = await plane.ringwall(["quarantine", "search-1"]);
   expect(outcome).toMatchObject(says(0, "does not pass"));
   expect(outcome.stdout).toContain("everything → ");
-  expect(outcome.stdout).not.toContain("open connections can stay");
+  expect(outcome.stdout).not.toContain("open connections will end");
   merge(search, FIX, rulesetText("fix", 1, "search"));
   // The quarantined host has no agent to wait for.
   await ok(search, "apply", "--no-wait");

@@ -34,11 +34,14 @@ const ROUTES = MACHINES.flatMap((from) =>
     [...PORTS, ...(from === "far" && to === "node" ? [PUBLISHED, REDIRECTED] : [])].flatMap(
       (port) =>
         ADDRESSES[to].flatMap((address) =>
-          ["tcp", "udp"].map((protocol) => ({ from, address, port, protocol })),
+          ["tcp", "udp"].map((protocol) => ({ from, to, address, port, protocol })),
         ),
     ),
   ),
 );
+
+/** Only a label exempts such a call from the node's outbound rules, and without any table it gets no room for one. */
+const isOwnGuest = (from, to) => from === "node" && to !== "far";
 
 function drawPolicy(chance) {
   const peers = () => (chance.happens(0.25) ? EVERYBODY : peersOf(...chance.some(MACHINES, 4)));
@@ -99,9 +102,9 @@ kernelSuite("held connections", () => {
   }
 
   /** Opens a call on every route, and holds those that pass. Returns the routes on which one did. */
-  async function openAll() {
+  async function openAll(routes = ROUTES) {
     rounds += 1;
-    const fresh = ROUTES.map((route) => {
+    const fresh = routes.map((route) => {
       const id = `${Object.values(route).join(" ")} of round ${rounds}`;
       return { ...route, route, id, netns: lab.netns(route.from) };
     });
@@ -185,7 +188,9 @@ kernelSuite("held connections", () => {
         if (change % 2 === 0) startAgent();
         if (change % 4 === 0) {
           await lab.nft("node", "delete table inet ringwall; delete table inet ringwall_guests");
-          await openAll();
+          await openAll(
+            ROUTES.filter(({ from, to }) => !isOwnGuest(from, to) && !isOwnGuest(to, from)),
+          );
         }
         await install(draw());
         const counts = await compare(`change ${change}`);

@@ -265,7 +265,7 @@ kernelSuite("ordered rules", () => {
     await expectReach(server, [tcp(other, 4222)], []);
   });
 
-  it("records denials in simulation mode, drops nothing, and keeps those connections", async () => {
+  it("records denials in simulation mode, drops nothing, and ends those connections once enforced", async () => {
     const rules: OrderedText[] = [["in", "admin", "deny", "any", EVERYBODY], CLOSED_OUT];
     await server.enforce(withOrdered(policyOf(EnforcementMode.SIMULATION, []), rules));
     await expectReach(friend, [tcp(server, 80)], []);
@@ -275,8 +275,9 @@ kernelSuite("ordered rules", () => {
     const { wouldDrops, outboundWouldDrops } = await server.counters();
     expect(wouldDrops).toContainEqual(expect.objectContaining({ port: 80 }));
     expect(outboundWouldDrops).toContainEqual(expect.objectContaining({ port: 81 }));
-    await server.enforce(withOrdered(enforced([]), rules));
     expect(await server.peer.echo("outbound", OPEN_MS)).toBe("open");
+    await server.enforce(withOrdered(enforced([]), rules));
+    expect(await server.peer.echo("outbound", OPEN_MS)).toBe("refused");
     await expectReach(server, [], [tcp(friend, 81)]);
   });
 

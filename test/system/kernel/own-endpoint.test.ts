@@ -54,7 +54,7 @@ kernelSuite("routed calls that pick the caller's own host", () => {
     let own: readonly string[] = [];
     let installed: Canonical<WorkloadPolicy> | undefined;
 
-    function startHost(cutEstablished: boolean): void {
+    function startHost(): void {
       host?.close();
       installed = undefined;
       host = new NftablesBackend({
@@ -64,7 +64,6 @@ kernelSuite("routed calls that pick the caller's own host", () => {
         localAddresses: () => [...ADDRESSES.node, "10.244.1.1"],
         ownAddresses: () => own,
         ownHostCalls: () => guests.ownHostCalls,
-        cutEstablished,
       });
     }
 
@@ -93,7 +92,7 @@ kernelSuite("routed calls that pick the caller's own host", () => {
 
     beforeAll(() => {
       guests = lab.backend({ ownAddresses: () => own });
-      startHost(false);
+      startHost();
     });
 
     afterAll(() => host?.close());
@@ -195,7 +194,7 @@ kernelSuite("routed calls that pick the caller's own host", () => {
       expect(await entriesOf(socket.sourcePort)).toBe("");
     });
 
-    it("--cut-established decides a guest's connections by the endpoint's port", async () => {
+    it("ends a guest's connections by the endpoint's port", async () => {
       const { published, redirected } = PORTS;
       await stops.shift()?.();
       await using _container = await peerOn("routed2", INNER.published);
@@ -203,7 +202,7 @@ kernelSuite("routed calls that pick the caller's own host", () => {
       await using caller = await peerOn("bridged1");
       const ports = [published, mapped(published), redirected, mapped(redirected)];
       const echoes = (ms: number) => Promise.all(ports.map((port) => caller.echo(`${port}`, ms)));
-      startHost(true);
+      startHost();
       await enforce(OPEN);
       for (const port of ports)
         await caller.hold(`${port}`, { protocol: "tcp", address: VIRTUAL[0], port }, ANSWER_MS);

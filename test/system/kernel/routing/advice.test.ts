@@ -8,7 +8,7 @@ import { chained } from "../../../support/vitest/chained.ts";
 import { kernelSuite } from "../kernel-suite.ts";
 
 const WAIT = { timeout: DEADLINE_MS, interval: 250 };
-const NOTICE = /open connections can stay /;
+const NOTICE = /open connections will end /;
 const ports = [{ protocol: "tcp", port: 8080 }] as const;
 
 const calls = (outbounds: string) =>
@@ -95,7 +95,7 @@ kernelSuite("what the CLI advises is true", () => {
     expect(await hostDoctor()).not.toContain("TCP timestamps");
   });
 
-  it("a commit that closes a port says so, and both remedies end its connections", async () => {
+  it("a commit that closes a port says so, and ends its connections unless the host keeps them", async () => {
     expect(await fleet.ringwall("mode api-1 enforced --expect 1 --wait=100", "")).toMatch(NOTICE);
     expect(await apply(rules("7000, 7001, 8080"))).not.toContain("open connections");
     await start(api, ECHO)();
@@ -103,12 +103,20 @@ kernelSuite("what the CLI advises is true", () => {
     await expect.poll(probe, WAIT).toBe("open");
     expect(await apply(rules("8080"), "--dry-run")).toMatch(NOTICE);
     expect(await apply(rules("8080"))).toMatch(NOTICE);
-    await expect.poll(probe, WAIT).toBe("open");
+    expect(await probe()).toBe("ended");
+
+    await api.stopAgent();
+    api.startAgent({ args: ["--cut-established", "no"] });
+    await apply(rules("7000, 7001, 8080"));
+    const draining = start(web, CALLER);
+    await expect.poll(draining, WAIT).toBe("open");
+    await apply(rules("8080"));
+    await expect.poll(draining, WAIT).toBe("open");
     expect(await start(web, CALLER)()).toBe("ended");
     await api.stopAgent();
     api.startAgent();
     await fleet.settle();
-    expect(await probe()).toBe("ended");
+    expect(await draining()).toBe("ended");
   });
 
   it("a rollback, a rejection and a deletion say so too", async () => {

@@ -130,10 +130,7 @@ export class Checker {
         }
         for (const { passed } of routed)
           this.routeCounts[passed ? "routed" : "routedAndDenied"] += 1;
-        const offTunnel = this.#findOffTunnel(
-          results,
-          new PacketOracle(configuration, model.workloads),
-        );
+        this.#countTunnels(results, new PacketOracle(configuration, model.workloads));
         this.sites.accept(sites);
         // A former address of a site may be open or closed, so a late answer would look like a drop.
         const certain = [
@@ -143,7 +140,7 @@ export class Checker {
         ];
         const probes = certain.filter(({ passed }) => !passed).map(({ probe }) => probe);
         this.#closed = { probes, wasOnTrial: isOnTrial(view.snapshot) };
-        const stopped = this.#closed.wasOnTrial ? new Set<Probe>() : offTunnel;
+        const stopped = new Set(this.#closed.wasOnTrial ? [] : results.map(({ probe }) => probe));
         return this.#openConnectionFaults([...results, ...sites.outcomes], stopped);
       }
       const surprises = [
@@ -227,20 +224,17 @@ export class Checker {
     return findOutdated(snapshot, statuses, placed).map((id) => `${id} lacks its latest policy`);
   }
 
-  /** Counts the connections that only a tunnel admits, and returns those that came another way. */
-  #findOffTunnel(results: readonly Result[], oracle: PacketOracle): Set<Probe> {
-    const offTunnel = new Set<Probe>();
+  /** Counts the connections that only a tunnel admits. */
+  #countTunnels(results: readonly Result[], oracle: PacketOracle): void {
     for (const { probe, passed } of results) {
       const { from, to } = probe;
       if (to.tunnel === undefined || from.link === "nat") continue;
       const admits = (name?: string) =>
         oracle.passes(undefined, to.name, { ...packetOf(probe), interface: name });
-      if (admits("wg0") && !admits(arrivalOf(from, to))) offTunnel.add(probe);
       if (admits() || !admits(to.tunnel)) continue;
       if (passed === (from.name === "laptop"))
         this.tunnelCounts[passed ? "throughTunnel" : "besideTunnel"] += 1;
     }
-    return offTunnel;
   }
 
   /** A route allows nothing, so a call through it has the verdict of the direct call. */
@@ -328,12 +322,12 @@ export class Checker {
   }
 
   /**
-   * An open connection must go on if a new one passes, and must stop under a quarantine or off its
-   * tunnel. It may outlast any other denial. Afterwards, every TCP probe that passes has an open connection.
+   * An open connection must go on if a new one passes. Otherwise it must end, under a quarantine or if `stopped`
+   * has it. That leaves out the calls by name. Afterwards, every TCP probe that passes has an open connection.
    */
   async #openConnectionFaults(
     results: readonly Outcome[],
-    offTunnel: ReadonlySet<Probe>,
+    stopped: ReadonlySet<Probe>,
   ): Promise<string[]> {
     const earlier = this.#open;
     this.#open = new Map();
@@ -353,7 +347,7 @@ export class Checker {
       const isAlive = (await peer.echo(name, passed ? DEADLINE_MS / 4 : SILENCE_MS)) === "open";
       if (isAlive) this.#open.set(name, probe);
       const mustGoOn = passed && (isAlive || (await passes(probe, true)));
-      if (!mustGoOn && !this.#fleet.isIsolated(probe) && !offTunnel.has(probe)) return;
+      if (!mustGoOn && !this.#fleet.isIsolated(probe) && !stopped.has(probe)) return;
       this.counts[passed ? "kept" : "cut"] += 1;
       if (isAlive !== passed)
         faults.push(`the open connection ${name} ${isAlive ? "goes on" : "stopped"}`);

@@ -259,10 +259,9 @@ function serviceRules(ownAddresses: readonly string[]): string[] {
   ];
 }
 
-/** Also labels a connection that began while the table was missing. */
 function fromHostRules(perimeter: Perimeter): string[] {
   return guestMatches("daddr", allClosedNetworks(perimeter)).map(
-    (match) => `ct direction original ${match} ${TO_GUEST.set} comment "to a guest"`,
+    (match) => `ct state new ${match} ${TO_GUEST.set} comment "to a guest"`,
   );
 }
 

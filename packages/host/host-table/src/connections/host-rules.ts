@@ -1,7 +1,9 @@
 import {
+  ADDRESSED,
   agentExemptions,
   type Connection,
   DNS,
+  HANDSHAKE_SEEN,
   HOST_LABELS,
   hasLabel,
   LEFT_TO_GUEST,
@@ -64,10 +66,14 @@ function createChecker(
   return (connection) => {
     const { caller, dialled, dialledPort, callee, port } = connection;
     if (isLocal(caller)) {
-      const staysHere = isLocal(callee) || own.has(callee) || hasLabel(connection, TO_GUEST);
+      const isToGuest = own.has(callee) || hasLabel(connection, TO_GUEST);
+      const staysHere = isToGuest || isLocal(callee) || hasLabel(connection, ADDRESSED);
       return hasOutbound && !staysHere ? [{ filter: outbound, port }] : [];
     }
     if (hasLabel(connection, TO_RESOLVER)) return [];
+    // It passes before the rules, as on loopback and through IPVS, or they decide each of its packets.
+    if (hasLabel(connection, HANDSHAKE_SEEN) && !hasLabel(connection, HOST_LABELS.inbound))
+      return [];
     const hostPort = routed?.portOf(connection) ?? (isLocal(dialled) ? dialledPort : undefined);
     const isLeftToGuest =
       hasContainers && (hasLabel(connection, LEFT_TO_GUEST) || isExempt?.(connection) === true);

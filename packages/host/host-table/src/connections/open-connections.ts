@@ -1,6 +1,7 @@
 /** Lists a host's open connections in their true direction, which conntrack does not always know. */
 import type { AcceptedSocket } from "@ringwall/flow-recorder";
 import {
+  CONNTRACK_STATUS,
   type Conntrack,
   type ConntrackEntry,
   FIRST_EPHEMERAL_PORT,
@@ -60,16 +61,15 @@ export class OpenConnections {
     const untracked = new Map(accepted);
     const older = new Map<string, ConntrackEntry>();
     await this.#conntrack.scan({}, (entry) => {
-      const { protocol, original, reply, tcpState } = entry;
-      if (protocol !== L4.tcp) return visit(orient(entry, false));
-      const hasHandshake = hasLabel(entry, HANDSHAKE_SEEN);
-      for (const key of accepted.size > 0 ? [original, reply].map(tupleText) : []) {
+      const { protocol, original, reply } = entry;
+      const isTcp = protocol === L4.tcp;
+      const hasDirection = !isTcp || hasLabel(entry, HANDSHAKE_SEEN);
+      for (const key of isTcp && accepted.size > 0 ? [original, reply].map(tupleText) : []) {
         untracked.delete(key);
-        if (hasHandshake) accepted.delete(key);
+        if (hasDirection) accepted.delete(key);
       }
-      // A new SYN replaces such an entry, with its labels.
-      if (tcpState === TCP_STATE.lastAck || tcpState === TCP_STATE.timeWait) return;
-      if (hasHandshake) return visit(orient(entry, false));
+      if (needsNoRule(entry)) return;
+      if (hasDirection) return visit(orient(entry, false));
       const own = this.#listSockets && [original, reply].find(({ source }) => local.has(source));
       if (own) older.set(tupleText(own), entry);
       else visit(orient(entry, isClientPort(original.destinationPort, original.sourcePort)));
@@ -85,7 +85,7 @@ export class OpenConnections {
       const { source, sourcePort, destinationPort } = entry.original;
       const isToClient = !accepted.has(key) && isClientPort(destinationPort, sourcePort);
       if (!local.has(source)) visit(orient(entry, isToClient));
-      // Otherwise it is from a privileged client, or from a server that no longer listens. Neither may be reset by a guess.
+      // The others are from a privileged client, or from a server that no longer listens. A guess could reset either.
       else if (!isToClient) visit(orient(entry, accepted.has(key)));
     }
     for (const reply of untracked.values()) {
@@ -103,6 +103,12 @@ export class OpenConnections {
     );
     return new Map(sent.map((tuple) => [tupleText(tuple), tuple]));
   }
+}
+
+/** A new SYN replaces a closed entry, and a conntrack helper admits an expected one, such as FTP's data. */
+function needsNoRule({ tcpState, status }: ConntrackEntry): boolean {
+  const isClosed = tcpState === TCP_STATE.lastAck || tcpState === TCP_STATE.timeWait;
+  return isClosed || (status & CONNTRACK_STATUS.expected) !== 0;
 }
 
 function orient(entry: ConntrackEntry, isReversed: boolean): OpenConnection {

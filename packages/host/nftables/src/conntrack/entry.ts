@@ -36,7 +36,7 @@ export interface ConntrackEntry {
 }
 
 /** From linux/netfilter/nf_conntrack_common.h. */
-export const CONNTRACK_STATUS = { seenReply: 0x2, sourceNat: 0x10 } as const;
+export const CONNTRACK_STATUS = { expected: 0x1, seenReply: 0x2, sourceNat: 0x10 } as const;
 
 /** From linux/netfilter/nf_conntrack_tcp.h. */
 export const TCP_STATE = {

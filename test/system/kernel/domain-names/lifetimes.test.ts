@@ -6,7 +6,7 @@ import {
   MAX_RECORDS,
 } from "../../../../packages/host/domain-names/src/limits.ts";
 import { expectCase, newAddressCase } from "../../../support/dns/answer-cases.ts";
-import { NameFleet, TRUST_ALL } from "../../../support/dns/name-fleet.ts";
+import { DOMAINS, NameFleet, TRUST_ALL } from "../../../support/dns/name-fleet.ts";
 import {
   CLIENTS,
   type NameNetwork,
@@ -76,6 +76,34 @@ kernelSuite("the lifetime and the bounds of learned addresses", () => {
     await network.expectClosed(brief);
     await network.expectOpen(lasting);
     expect(await talk(brief[0])).not.toContain(false);
+  });
+
+  it("ends the connections to a domain that leaves the rule, but none to an address that has aged out", async () => {
+    await fleet.start([...TRUST_ALL, "--dns-grace", "2s"]);
+    await fleet.allow([...DOMAINS, "*.leaving.test", "*.later.test"]);
+    const [name, aged, left] = [newName(), newAddress(), newAddress()];
+    await learn(newName("leaving.test"), [left]);
+    await whileChecking(
+      () => learn(name, [aged], 1),
+      async () => {
+        await network.awaitOpen([aged, left]);
+        for (const address of [aged, left]) expect(await talk(address)).not.toContain(false);
+      },
+    );
+    await network.setNames({ [name]: { addresses: [newAddress()] } });
+    for (const table of ["ringwall", "ringwall_guests"])
+      await eventually(
+        "it expires",
+        () => inSets(table),
+        (text) => !text.includes(`${aged} `),
+      );
+    await fleet.allow([...DOMAINS, "*.later.test"]);
+    expect(await talk(left, 500)).not.toContain(true);
+    expect(await talk(aged)).not.toContain(false);
+    // A new agent knows no names.
+    await fleet.start();
+    await fleet.allow(DOMAINS);
+    expect(await talk(aged)).not.toContain(false);
   });
 
   it("evicts the oldest of thousands of rotating addresses, but no open connection", async () => {

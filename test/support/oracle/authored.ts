@@ -9,6 +9,7 @@ import type {
 } from "@ringwall/policy";
 import { peerText } from "./addresses.ts";
 import { type Effective, selects } from "./inventory.ts";
+import { nameOf } from "./protocols.ts";
 
 /** A workload with its effective labels, mode and outbounds. */
 export interface Member extends Effective {
@@ -34,6 +35,13 @@ export interface Authored {
   readonly isQuarantine?: boolean;
 }
 
+/** `ports: []` and `types: []` allow nothing, but deny and pass everything. */
+function listsNothing(entry: EntrySpec): boolean {
+  const name = nameOf(entry);
+  if (name === "icmp") return entry.types?.length === 0;
+  return ["tcp", "udp", "sctp"].includes(name) && entry.ports?.length === 0;
+}
+
 /** Returns the enabled rules of a ruleset, in both directions. */
 export function authoredOf(ruleset: RulesetSpec, { services }: Configuration): Authored[] {
   const { name, tier, priority = 500 } = ruleset;
@@ -52,7 +60,9 @@ export function authoredOf(ruleset: RulesetSpec, { services }: Configuration): A
           order: tier === undefined ? 0 : 1000 * priority + position,
           peers: rule.peers,
           interfaces: rule.interfaces,
-          entries: [...named, ...(rule.entries ?? [])],
+          entries: [...named, ...(rule.entries ?? [])].filter(
+            (entry) => (rule.action ?? "allow") !== "allow" || !listsNothing(entry),
+          ),
           isQuarantine: name.startsWith("quarantine.") && tier === "admin",
         },
       ];

@@ -54,20 +54,24 @@ export class OutboundFlowTable extends RecordingTable {
   readonly #resolvers: OutboundFlowTableOptions["resolvers"];
 
   constructor(options: OutboundFlowTableOptions) {
-    const { alwaysSend = DNS, agent, resolvers, hasGuests } = options;
-    const layoutWithout = (entries: readonly AlwaysAccept[]) => {
+    const { alwaysSend = DNS, resolvers, hasGuests } = options;
+    // An agent that runs as root would otherwise hide root's DNS to every address.
+    const agent = options.agent && resolvers ? { ...options.agent, resolvers: [] } : options.agent;
+    const layoutWithout = (entries: readonly AlwaysAccept[], own: AgentTraffic | undefined) => {
       const exempt = [
         ...ESSENTIAL_OUTBOUND.map(({ match }) => match),
         ...entries.flatMap(sentMatches).sort(),
-        ...(agent === undefined ? [] : agentTrafficMatches(agent)),
+        ...(own === undefined ? [] : agentTrafficMatches(own)),
       ];
       return outboundTableLayout(exempt, hasGuests);
     };
-    const layout = layoutWithout(alwaysSend);
+    const layout = layoutWithout(alwaysSend, agent);
     // The table of 0.8.0 recorded no DNS at all. It keeps its flows.
     super(
       options,
-      resolvers ? replacingLayout(layout, layoutWithout([...DNS, ...alwaysSend])) : layout,
+      resolvers
+        ? replacingLayout(layout, layoutWithout([...DNS, ...alwaysSend], options.agent))
+        : layout,
     );
     this.#alwaysSend = alwaysSend;
     this.#agent = agent;

@@ -25,7 +25,10 @@ let directory = "";
 
 beforeAll(async () => {
   directory = await mkdtemp(join(tmpdir(), "ringwall-tests-"));
-  plane = await ControlPlane.start({ workloads: ["web-1", "db-1"] });
+  plane = await ControlPlane.start({
+    workloads: ["web-1", "db-1"],
+    settings: { agent: { args: ["--fallback-ports", ""] } },
+  });
   await plane.must(["workload", "admit", "web-1", ...ADMITTED, "role=web"]);
   await plane.must(["workload", "admit", "db-1", ...ADMITTED, "role=db"]);
   // The tests match no workload yet, so they only warn.

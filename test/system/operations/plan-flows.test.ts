@@ -61,14 +61,15 @@ describe("the connections that a change opens and closes", () => {
   it("are shown by a dry run, which writes nothing", async () => {
     const enforce = await plane.must(["apply", "--dry-run", "-f", "-"], MODE);
     expect(enforce).toContain(
-      "closes 1\n  everything → role=db (1), except role=web (1) on tcp/5432",
+      "closes 1\n  everything → role=db (1), except 0.0.0.0/0, ::/0 on tcp/22; role=web (1) on tcp/5432",
     );
     expect(await plane.must(["get", "workloads", "--json"])).not.toContain("enforced");
   });
 
   it("are shown by dry runs of mode, rollback and label", async () => {
     await plane.must(["apply", "-f", "-"], MODE);
-    const opened = "opens 1\n  everything → role=db (1), except role=web (1) on tcp/5432";
+    const opened =
+      "opens 1\n  everything → role=db (1), except 0.0.0.0/0, ::/0 on tcp/22; role=web (1) on tcp/5432";
     const mode = await plane.must(["mode", "db-1", "visibility", "--dry-run"]);
     expect(mode).toContain(opened);
     expect(await plane.must(["rollback", "--to", "1", "--dry-run"])).toContain(opened);

@@ -17,7 +17,13 @@ import {
   workloadRoles,
 } from "@ringwall/policy";
 import { appliesTo, openFallback } from "@ringwall/rendered/decide";
-import { notEnforcingCause, Protocol, RuleAction, RuleDirection } from "@ringwall/wire";
+import {
+  type EnforcementFacts,
+  notEnforcingCause,
+  Protocol,
+  RuleAction,
+  RuleDirection,
+} from "@ringwall/wire";
 import { hasGateway } from "../fleet/status.ts";
 import { unwrapResponse } from "../operator.ts";
 import type { BeforeAfter, Comparison } from "./before-after.ts";
@@ -87,7 +93,7 @@ function sshRulesOf(configuration: Configuration): string {
 
 /**
  * Returns the exemptions that decide whether somebody is locked out. An agent that has not reported may
- * come back with the default. An agent that filters nothing, outside the example, locks nobody out.
+ * come back with the default. Nobody is locked out by an agent that filters nothing, or of an example.
  */
 export function assumedExemptions(model: FleetModel): FleetExemptions {
   const unknown = new Set(model.unknown);
@@ -95,8 +101,9 @@ export function assumedExemptions(model: FleetModel): FleetExemptions {
     get(id) {
       if (model.networkOwnerOf(id) !== id) return undefined;
       if (unknown.has(id)) return SSH_FALLBACK;
-      const isFiltering = notEnforcingCause(model.statuses.get(id)?.facts) !== "file-backend";
-      return isFiltering ? model.exemptions.get(id) : undefined;
+      const facts: EnforcementFacts = model.statuses.get(id)?.facts ?? {};
+      const isHarmless = notEnforcingCause(facts) !== undefined || facts.example === "yes";
+      return isHarmless ? undefined : model.exemptions.get(id);
     },
   };
 }

@@ -37,24 +37,29 @@ interface Caller {
 
 const PROTOCOLS = { tcp: Protocol.TCP, udp: Protocol.UDP } as const;
 const EVERY_ADDRESS = { ip: "0.0.0.0/0", ip6: "::/0" } as const;
-/** A search ends after about 50 ms, and reports what it has found by then. */
-const MAX_STEPS = 500_000;
+/** About two seconds. */
+const MAX_STEPS = 5_000_000;
 /** If a verdict depends on the caller, only so many of a port's peers are tried. */
 const MAX_PEERS = 64;
 const STEPS_PER_PEER = 20;
 
-/** A connection that NAT may translate is left out, because it may never reach the input hook. */
+/**
+ * Returns what it has found after at most `steps` comparisons. A connection that NAT may translate is left out,
+ * because it may never reach the input hook.
+ */
 export function findBlockedTraffic(
   policy: WorkloadPolicy,
   hooks: readonly FirewallHook[],
   host: HostAddressing,
+  steps: number = MAX_STEPS,
 ): BlockedTraffic[] {
   const filters = hooks.filter(mayDropInput);
   if (filters.length === 0) return [];
   const nat = hooks.filter(({ hook }) => hook === "dnat");
   const rules = rulesInOrder(policy, RuleDirection.INBOUND);
-  const budget: Budget = { steps: MAX_STEPS };
+  const budget: Budget = { steps };
   const own = host.addresses.flatMap((address) => parseAddresses(address) ?? []);
+  // No other machine calls a loopback address, and rules do not list link-local peers.
   const destinations = {
     ip: own.filter(({ bits, first }) => bits === 32 && first >> 24n !== 127n),
     ip6: own.filter(({ bits, first }) => bits === 128 && first !== 1n && first >> 118n !== 0x3fan),

@@ -29,6 +29,8 @@ const REFRESH_MS = 600_000;
 const LISTING_MS = 5000;
 /** Enough for about 10,000 chains on the host, and 2,000 rules or 40,000 elements in a table. */
 const MAX_DUMP_BYTES = 1 << 20;
+/** About 50 ms, in which the agent does nothing else. */
+const MAX_STEPS = 150_000;
 const MAX_FACT_LENGTH = 1024;
 
 /**
@@ -44,6 +46,7 @@ export class OtherFirewallWatcher {
   #generation: number | undefined;
   #version: string | undefined;
   #hooks: readonly FirewallHook[] = [];
+  #hasTooManyChains = false;
   #refreshAtMs = 0;
   /** The policy for which `#fact` is current. */
   #evaluated: WorkloadPolicy | undefined;
@@ -96,7 +99,7 @@ export class OtherFirewallWatcher {
   async #findEntries(policy: WorkloadPolicy): Promise<string[]> {
     const { routes } = await new NetworkReader().read();
     const host = { routes, addresses: interfaceAddresses() };
-    return findBlockedTraffic(policy, this.#hooks, host).flatMap(({ hook, traffic }) =>
+    return findBlockedTraffic(policy, this.#hooks, host, MAX_STEPS).flatMap(({ hook, traffic }) =>
       formatExemptTraffic(traffic).map((text) => `${text} ${describeChain(hook)}`),
     );
   }
@@ -104,9 +107,11 @@ export class OtherFirewallWatcher {
   async #readHooks(): Promise<void> {
     const { nft } = this.#options;
     const isDue = performance.now() >= this.#refreshAtMs;
+    if (!isDue && this.#hasTooManyChains) return;
     const generation = await readGeneration([nft]);
     if (!isDue && generation !== undefined && generation === this.#generation) return;
     const survey = await surveyTables(undefined, INBOUND_HOOKS, MAX_DUMP_BYTES);
+    this.#hasTooManyChains = survey === undefined;
     const legacy = await findLegacyTables(INBOUND_HOOKS);
     const isUncertain = legacy.length > 0 || this.#hooks.some(({ isUnread }) => isUnread);
     if (survey?.version !== this.#version || (isDue && isUncertain)) {

@@ -128,7 +128,7 @@ export function stackSteps(kind: "Docker" | "Podman", type: EngineType): void {
     },
   );
 
-  step("the rules return after a flush, although the engine's own do not", async () => {
+  step("the rules hold through a flush, although the engine's own do not return", async () => {
     for (const host of stack.hosts) {
       const tables = await host.sh("nft list tables | grep ringwall | sort; nft flush ruleset");
       const missing = async () => {
@@ -137,8 +137,6 @@ export function stackSteps(kind: "Docker" | "Podman", type: EngineType): void {
       };
       await until("the tables are back", missing, ({ length }) => length === 0);
     }
-    // No rule can hold between the flush and the repair.
-    stack.forgive();
     await stack.expectRules({ isPublished: false });
     expect(await stack.fetch("stranger", "http://10.1.0.11:8080", 2)).toBe("nothing");
   });

@@ -44,12 +44,12 @@ kernelSuite("a host's fallback", () => {
   let bastion: Machine;
   let other: Machine;
 
-  async function start(compile: CompileOptions): Promise<void> {
+  async function start(compile: CompileOptions, cutEstablished = false): Promise<void> {
     resources = new AsyncDisposableStack();
     lab = resources.use(await Netlab.open(`fb${process.pid}`));
     const add = async (name: string, number: number) => {
       const addresses = [`10.1.0.${number}/16`, `fd00:1::${number}/64`];
-      const backend = { compile: { logPerSecond: 0, ...compile }, cutEstablished: false };
+      const backend = { compile: { logPerSecond: 0, ...compile }, cutEstablished };
       return resources.use(await Machine.add(lab, name, { addresses, ports: PORTS, backend }));
     };
     [host, bastion, other] = [await add("host", 1), await add("bastion", 2), await add("other", 3)];
@@ -215,5 +215,20 @@ kernelSuite("a host's fallback", () => {
     host.backend.close();
     await host.sh(`nft flush ruleset; nft -f ${host.directory}/boot.nft`);
     await expectMoved();
+  });
+
+  it("keeps an open session until a deny rule covers it, even after sshd has moved", async () => {
+    await start(SSH, true);
+    await enforce(policy());
+    const session = { protocol: "tcp", address: host.address(), port: 22 } as const;
+    for (const caller of [bastion, other]) await caller.peer.hold("ssh", session, ANSWER_MS);
+    const onlyBastion: OrderedText = ["in", "ordinary", "allow", "tcp/22", peers(bastion)];
+    await enforce(policy(onlyBastion, CLOSED_IN));
+    await host.backend.exempt({ alwaysSend: [], fallback: ports("tcp/2222"), fallbackSend: [] });
+    await enforce(policy());
+    expect(await other.peer.echo("ssh", ANSWER_MS)).toBe("open");
+    await enforce(policy(["in", "admin", "deny", "any", peers(other)]));
+    expect(await other.peer.echo("ssh", ANSWER_MS)).toBe("refused");
+    expect(await bastion.peer.echo("ssh", ANSWER_MS)).toBe("open");
   });
 });

@@ -20,7 +20,7 @@ import {
   toScript,
 } from "@ringwall/nftables";
 import { bodyDigest, type Canonical, ownRoutes } from "@ringwall/rendered";
-import { ProblemKind, type WorkloadPolicy } from "@ringwall/wire";
+import { ProblemKind, type ProtocolPorts, type WorkloadPolicy } from "@ringwall/wire";
 import { ConnectionEnder } from "../connections/connection-ender.ts";
 import type { ConnectionRules } from "../connections/connection-rules.ts";
 import { hostConnectionRules } from "../connections/host-rules.ts";
@@ -88,6 +88,8 @@ export class NftablesBackend implements EnforcementBackend {
   readonly #ender: ConnectionEnder;
   /** Keeps `exemptAgent` from overlapping with the calls that plan or change the table. */
   readonly #mutex = new Semaphore(1);
+  /** The earlier fallback ports, whose sessions stay when sshd moves to another port. */
+  readonly #fallbacks = new Map<string, ProtocolPorts>();
   #compile: CompileOptions;
   /** The plan of the last successful `check`, for the `install` that follows. */
   #checkedPlan: Plan | undefined;
@@ -190,6 +192,8 @@ export class NftablesBackend implements EnforcementBackend {
 
   async exempt(exemptions: Exemptions): Promise<void> {
     await this.#mutex.run(async () => {
+      for (const each of this.#compile.fallback ?? [])
+        this.#fallbacks.set(JSON.stringify(each), each);
       this.#compile = { ...this.#compile, ...exemptions };
       this.#checkedPlan = undefined;
       const policy = this.#policy;
@@ -388,7 +392,8 @@ export class NftablesBackend implements EnforcementBackend {
   }
 
   #connectionRules(policy: WorkloadPolicy): ConnectionRules {
-    return hostConnectionRules(policy, this.#compile, this.#options);
+    const fallback = [...(this.#compile.fallback ?? []), ...this.#fallbacks.values()];
+    return hostConnectionRules(policy, { ...this.#compile, fallback }, this.#options);
   }
 
   /** Runs `work` under the mutex and converts a `policy-not-expressible` error into a refusal. */

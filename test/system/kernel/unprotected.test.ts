@@ -195,9 +195,11 @@ kernelSuite("hosts that are not protected", () => {
     await refuse();
     await web.nft("delete table bridge ringwall_quarantine");
     await expect.poll(state, WAIT).toMatch(notCut);
-    expect(await call(guest, OTHER_GUEST, DEADLINE_MS)).toBe("open");
+    // The flush guard still holds.
+    expect(await call(guest, OTHER_GUEST, SILENT_MS)).toBe("silent");
     await plane.must(["quarantine", "web", "--release", "--wait=60"]);
     expect(await state()).toBe("SYNCED");
+    expect(await call(guest, OTHER_GUEST, DEADLINE_MS)).toBe("open");
   });
 
   it("a host that cannot report its addresses is DEGRADED until it can", async () => {

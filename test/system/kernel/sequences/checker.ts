@@ -63,6 +63,8 @@ export class Checker {
     probes: [],
     wasOnTrial: false,
   };
+  /** True if other rules may have been in force between the last check and this one, and have ended connections. */
+  #hadOtherRules = false;
 
   constructor(fleet: SequenceFleet, operator: Operator) {
     this.#fleet = fleet;
@@ -74,6 +76,7 @@ export class Checker {
   async run(step: Step): Promise<string[]> {
     const fleet = this.#fleet;
     const { probes, wasOnTrial } = this.#closed;
+    this.#hadOtherRules = wasOnTrial || step.kind === "trial" || step.kind === "pending-backup";
     const isolated = new Set(probes.filter((probe) => fleet.isIsolated(probe)));
     await using watch = new ClosedWatch(
       probes.filter((probe) => !mayOpen(step, probe, isolated.has(probe))),
@@ -346,6 +349,7 @@ export class Checker {
       }
       const isAlive = (await peer.echo(name, passed ? DEADLINE_MS / 4 : SILENCE_MS)) === "open";
       if (isAlive) this.#open.set(name, probe);
+      else if (passed && this.#hadOtherRules) return;
       const mustGoOn = passed && (isAlive || (await passes(probe, true)));
       if (!mustGoOn && !this.#fleet.isIsolated(probe) && !stopped.has(probe)) return;
       this.counts[passed ? "kept" : "cut"] += 1;

@@ -131,7 +131,7 @@ describe("the connections that a change opens and closes", () => {
   it("are shown for a past commit, using the modes declared at that time", async () => {
     const shown = await plane.must(["show", "2", "--flows", "--no-diff"]);
     expect(shown).toContain(
-      "closes 1\n  everything → role=db (1), except role=web (1) on tcp/5432",
+      "closes 1\n  everything → role=db (1), except 0.0.0.0/0, ::/0 on tcp/22; role=web (1) on tcp/5432",
     );
   });
 });

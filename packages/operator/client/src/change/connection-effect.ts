@@ -22,6 +22,7 @@ import {
   workloadSpec,
 } from "@ringwall/policy";
 import { listWorkloads } from "../fleet/registry.ts";
+import { hasGateway, tryListStatus } from "../fleet/status.ts";
 import {
   type AlwaysAcceptPort,
   unaffectedPorts,
@@ -103,7 +104,7 @@ function caveatsOf(
 }
 
 /**
- * Computes a past commit's effect on connections, using the current workloads and the modes that
+ * Computes a past commit's effect on connections, using the current workloads and fallbacks, and the modes that
  * the inventory gave at the time. Ignores the registry's `enforced` flags, which describe the
  * present. `fleetSize` is the number of those workloads.
  */
@@ -116,7 +117,8 @@ export async function pastEffect(
   const specs = workloads.map((record) => ({ ...workloadSpec(record), enforced: false }));
   const [older, newer] = [readTree(before).configuration, readTree(after).configuration];
   const merge = await clusterMerger(operator, [older, newer]);
-  const effect = effectOf(merge(older), merge(newer), specs, new FleetModel(workloads));
+  const statuses = (await hasGateway(operator)) ? await tryListStatus(operator) : [];
+  const effect = effectOf(merge(older), merge(newer), specs, new FleetModel(workloads, statuses));
   return { ...effect, fleetSize: workloads.length };
 }
 

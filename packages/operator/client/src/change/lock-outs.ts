@@ -17,13 +17,7 @@ import {
   workloadRoles,
 } from "@ringwall/policy";
 import { appliesTo, openFallback } from "@ringwall/rendered/decide";
-import {
-  type EnforcementFacts,
-  notEnforcingCause,
-  Protocol,
-  RuleAction,
-  RuleDirection,
-} from "@ringwall/wire";
+import { notEnforcingCause, Protocol, RuleAction, RuleDirection } from "@ringwall/wire";
 import { hasGateway } from "../fleet/status.ts";
 import { unwrapResponse } from "../operator.ts";
 import type { BeforeAfter, Comparison } from "./before-after.ts";
@@ -101,7 +95,7 @@ export function assumedExemptions(model: FleetModel): FleetExemptions {
     get(id) {
       if (model.networkOwnerOf(id) !== id) return undefined;
       if (unknown.has(id)) return SSH_FALLBACK;
-      const facts: EnforcementFacts = model.statuses.get(id)?.facts ?? {};
+      const facts = model.statuses.get(id)?.facts ?? {};
       const isHarmless = notEnforcingCause(facts) !== undefined || facts.example === "yes";
       return isHarmless ? undefined : model.exemptions.get(id);
     },

@@ -70,7 +70,7 @@ kernelSuite("outbound flows", () => {
     timeout: 240_000,
   }, async () => {
     await web.peer.hold("older than the agent", tcp(partner, 443));
-    for (const host of [web, db]) host.startAgent();
+    for (const host of [web, db]) host.startAgent({ args: ["--dns-resolvers", partner.address()] });
     await lab.synced();
     const isRecording = (chains: string) =>
       chains.split("table ").some((table) => /^inet ringwall_seen_out .*since_/s.test(table));
@@ -102,7 +102,7 @@ kernelSuite("outbound flows", () => {
       (found) => found.length >= 5,
       60_000,
     );
-    // Neither DNS nor the agent's connection to NATS is among them.
+    // Neither DNS to a resolver nor the agent's connection to NATS is among them.
     expect(rows.sort((a, b) => (a.target < b.target ? -1 : 1))).toMatchObject([
       { from: "web-1", to: "10.1.0.3", target: "25/tcp", deniedBy: "guardrails/no-smtp" },
       { to: "10.1.0.3", target: "443/tcp", open: 1, answer: "ANSWERED" },

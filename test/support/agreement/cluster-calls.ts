@@ -31,20 +31,19 @@ export type Arrivals = ReadonlyMap<Call, ReadonlySet<string>>;
 
 /** Lists the calls from every machine to every other and to every service, in both families. */
 export function callsOf({ configuration, model, services, exemptions }: DrawnCluster): Call[] {
-  const oracle = new PacketOracle(configuration, model.workloads);
+  const oracle = new PacketOracle(configuration, model.workloads, (id) => exemptions.get(id));
   const virtual = assignVirtualAddresses(services.map(({ name }) => name));
   const isHost = (name: Name) => exemptions.has(name);
   const callsFrom = (from: Name, family: 0 | 1): Call[] => {
     const source = ADDRESSES[from][family];
     const passes = (to: Name, { protocol, port }: Target) => {
       if (from === to || (from === "node" && !isHost(to))) return true;
-      const isIn = (list: readonly Target[] = []) =>
-        list.some((each) => each.protocol === protocol && each.port === port);
-      return oracle.passes(
-        isIn(exemptions.get(from)?.alwaysSend) ? undefined : from,
-        isIn(exemptions.get(to)?.alwaysAccept) ? undefined : to,
-        { source, destination: ADDRESSES[to][family], protocol: protocol === "tcp" ? 6 : 17, port },
-      );
+      return oracle.passes(from, to, {
+        source,
+        destination: ADDRESSES[to][family],
+        protocol: protocol === "tcp" ? 6 : 17,
+        port,
+      });
     };
     const call = (dialled: string, ends: readonly Name[], { protocol, port }: Target): Call => ({
       from,

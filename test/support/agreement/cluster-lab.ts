@@ -1,5 +1,6 @@
 import { compileNftables, type NftablesGuestBackend } from "@ringwall/agent";
 import { renderPolicies } from "@ringwall/engine/testing";
+import { parseAlwaysAccept, trafficOf } from "@ringwall/nftables";
 import { SeededRandom } from "@ringwall/testkit";
 import { ADDRESSES, GuestLab, tableOf } from "../kernel/guest-lab.ts";
 import { type Arrivals, type Call, callsOf, compareWithPackets } from "./cluster-calls.ts";
@@ -58,7 +59,16 @@ export class ClusterLab implements AsyncDisposable {
     for (const host of HOSTS) {
       const policy = policies.get(host);
       if (policy === undefined) throw new Error(`no policy was rendered for ${host}`);
-      const options = { ...exemptions.get(host), hasGuests: host === "node", logPerSecond: 0 };
+      const { alwaysAccept, alwaysSend, fallback, fallbackSend } = exemptions.get(host) ?? {};
+      const entries = (list: readonly string[] = []) => parseAlwaysAccept(list.join());
+      const options = {
+        alwaysAccept: entries(alwaysAccept),
+        alwaysSend: entries(alwaysSend),
+        fallback: entries(fallback).map(trafficOf),
+        fallbackSend: entries(fallbackSend).map(trafficOf),
+        hasGuests: host === "node",
+        logPerSecond: 0,
+      };
       await this.#lab.nft(host, compileNftables(policy, options));
       await this.#lab.sh(host, "conntrack -F", "conntrack -F -f ipv6");
     }

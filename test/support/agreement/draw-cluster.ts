@@ -12,6 +12,7 @@ import {
   WorkloadStatusSchema,
 } from "@ringwall/wire";
 import { ADDRESSES, GUESTS, type Name } from "../kernel/guest-lab.ts";
+import type { Exemptions } from "../oracle/exemptions.ts";
 import { drawFleet, type Topology } from "./draw-fleet.ts";
 
 export const HOSTS = ["node", "far"] as const;
@@ -49,12 +50,6 @@ export interface Service extends Target {
   readonly weights: readonly number[];
 }
 
-/** The settings of a host's agent. */
-export interface Exemptions {
-  readonly alwaysAccept: readonly Target[];
-  readonly alwaysSend: readonly Target[];
-}
-
 export interface DrawnCluster {
   readonly configuration: Configuration;
   readonly model: FleetModel;
@@ -80,9 +75,23 @@ export function machineOf(workload: Workload): Name {
 export function drawCluster(chance: SeededRandom): DrawnCluster {
   const { configuration } = drawFleet(chance, TOPOLOGY);
   const services = [1, 2].map((number) => drawService(number, chance));
-  const someTargets = () => TARGETS.filter(() => chance.happens(0.15));
+  const someTargets = (share: number) =>
+    TARGETS.filter(() => chance.happens(share)).map(({ protocol, port }) => `${protocol}/${port}`);
+  const prefixes = [TOPOLOGY.v4.whole, ...TOPOLOGY.v4.parts, ...TOPOLOGY.v6.parts] as const;
+  const someEntries = () =>
+    someTargets(0.25).map((each) =>
+      chance.happens(0.5) ? `${each}@${chance.pick(prefixes)}` : each,
+    );
   const exemptions = new Map<string, Exemptions>(
-    HOSTS.map((id) => [id, { alwaysAccept: someTargets(), alwaysSend: someTargets() }]),
+    HOSTS.map((id) => [
+      id,
+      {
+        alwaysAccept: someEntries(),
+        alwaysSend: someEntries(),
+        fallback: someTargets(0.4),
+        fallbackSend: someTargets(0.2),
+      },
+    ]),
   );
   const routes = services.map(({ name, ready, weights }, at) => ({
     name: `route-${at}`,
@@ -162,15 +171,18 @@ function podRecord(id: Workload, services: readonly Service[]) {
 }
 
 function statusOf(workload: string, exempt: Exemptions | undefined) {
-  const text = (targets: readonly Target[]) =>
-    targets.map(({ protocol, port }) => `${protocol}/${port}`).join();
   return create(WorkloadStatusSchema, {
     workload,
     state: AgentState.SYNCED,
     session: 1n,
     ackedVersion: 1n,
     facts: exempt
-      ? { always_accept: text(exempt.alwaysAccept), always_send: text(exempt.alwaysSend) }
+      ? {
+          always_accept: `${exempt.alwaysAccept}`,
+          always_send: `${exempt.alwaysSend}`,
+          fallback: `${exempt.fallback}`,
+          fallback_send: `${exempt.fallbackSend}`,
+        }
       : {},
   });
 }

@@ -87,10 +87,11 @@ kernelSuite("before an upgrade from 0.8.0", () => {
     expect(await doctor()).toEqual(before);
     await lab.ringwall(`backup ${lab.file("after.backup")}`);
 
-    await lab.apply(database("ports: [6379]"), "--wait=120");
+    await lab.apply(database("ports: [6379]"), "--wait=120", "--confirm-within=1h");
     expect(await lab.probe("web", "db", 6379, ANSWER_MS)).toBe("open");
     expect((await doctor()).found).toEqual(hosts);
-    await lab.ringwall("rollback --yes --wait=120 --override test");
+    await lab.ringwall("confirm --reject --wait=120");
+    expect(await lab.ringwall("show 1")).toContain("ports: []");
     expect(await lab.probe("web", "db", 6379)).toBe("silent");
   });
 });

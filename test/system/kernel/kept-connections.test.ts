@@ -46,7 +46,6 @@ kernelSuite("a peer whose agent has expired", () => {
       documents: rules("role=web"),
       plane: { settings: { "control-plane": { environment: LEASES } } },
     });
-    await lab.host("db").sh(`ip route add 10.30.0.2 via ${lab.host("web-2").address()}`);
   }, 300_000);
 
   afterAll(() => lab?.[Symbol.asyncDispose]());
@@ -75,6 +74,5 @@ kernelSuite("a peer whose agent has expired", () => {
     await expectConnections({ "web-2": "refused", vm: "refused", "web-1": "open" });
     await lab.apply(rules("role=web number=3"), "--override", "tests");
     await expectConnections({ "web-1": "refused", "web-3": "open" });
-    process.stdout.write(await lab.ringwall("history db"));
   });
 });

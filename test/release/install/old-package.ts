@@ -20,7 +20,7 @@ async function buildOldPackage(host: Machine): Promise<void> {
     rm old/opt/ringwall/{koffi*,*.mjs}
     install -m644 programs/*.mjs old/opt/ringwall
     cp 93a5d54f-agent.env old/opt/ringwall/systemd/agent.env
-    sed -i /upgrade-settings/d old/usr/lib/systemd/system/ringwall-agent.service
+    sed -i '/upgrade-settings/d; s/^Environment=/&RINGWALL_BACKEND=nftables /' old/usr/lib/systemd/system/ringwall-agent.service
     sed -i 's/^Version: .*/Version: 0.8.0-1/' old/DEBIAN/control
     dpkg-deb -Znone --build old old.deb; rm -r old`);
 }

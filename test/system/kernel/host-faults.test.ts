@@ -102,7 +102,8 @@ kernelSuite("a host that gets a tighter policy during a fault", () => {
     await host.faultyNft.fail("Error: Could not process rule: Invalid argument");
     await host.nft("delete table inet ringwall");
     await degraded("Invalid argument");
-    expect(await isOpen()).toBe(true);
+    // The flush guard holds meanwhile.
+    expect(await isOpen()).toBe(false);
     await host.faultyNft.fix();
     await synced();
     expect(await isOpen()).toBe(false);

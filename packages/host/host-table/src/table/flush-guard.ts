@@ -134,10 +134,10 @@ function publishedChains(
   const hooked =
     isNode && hasGuests
       ? [
-          {
-            ...ADDRESSED_NAT_CHAIN,
-            rules: [...passLabelled(SEEN_BEFORE_NAT.match), ...ADDRESSED_NAT_CHAIN.rules],
-          },
+          baseChain("addressed_nat", { ...afterOtherTables, type: "nat" }, [
+            ...passLabelled(SEEN_BEFORE_NAT.match),
+            ...ADDRESSED_NAT_CHAIN.rules,
+          ]),
           baseChain("postrouting", { ...beforeSourceNat, type: "nat" }, [
             ...passLabelled(WAS_EVALUATED, TO_SERVICE.match),
             `ct status dnat ${toPublished}`,

@@ -17,8 +17,10 @@ const sources = globSync(`${PACKAGE_FOLDERS}/src/**/*.ts`, {
   cwd: ROOT,
   exclude: ["**/*.test.ts"],
 });
-/** Every table that the agent can create. Each has its name in a string constant. */
-const TABLES = tablesIn(sources.map(readPage).join("\n"), '"');
+/** Every table that can outlast the agent, which a flush guard cannot. Each has its name in a string constant. */
+const TABLES = tablesIn(sources.map(readPage).join("\n"), '"').filter(
+  (table) => !table.includes(" ringwall_guard"),
+);
 const README = readPage("deploy/debian/README.md");
 
 describe("removing a host package", () => {

@@ -161,7 +161,7 @@ export class ConnectionEnder implements DeferredOperation {
       if (this.pending !== before) for (const changed of this.#watchers) changed();
       // Peers can leave all the time, and the searches must not take a whole core.
       if (this.#isBusyHost && this.#backlog)
-        await sleep(startedMs + 2 * searchMs - performance.now());
+        await sleep(Math.max(0, startedMs + 2 * searchMs - performance.now()));
     }
     this.#running = undefined;
   }
@@ -188,13 +188,14 @@ export class ConnectionEnder implements DeferredOperation {
     );
     for (const direction of DIRECTIONS) await this.#resetters[direction].clear();
     const left = denials.filter((each) => each.isSure && !isClosed(each));
-    this.#tried = new Set(left.filter((each) => !each.connection.isReversed).map(keyOf));
+    // Only a reset ends a reversed connection to one of the host's own sockets, so that is tried again.
+    const staysOpen = ({ connection }: Denial) =>
+      connection.isReversed &&
+      isResettable(connection) &&
+      search.local.has(connection.reply.source);
+    this.#tried = new Set(left.filter((each) => !staysOpen(each)).map(keyOf));
     for (const each of denials.filter(isClosed)) this.#open.noteClosed(each.connection);
-    // Only a reset ends such a connection. That of a guest which does not answer has no end left.
-    const open = left.find(
-      ({ connection, filter }) =>
-        connection.isReversed && filter.workload === "host" && isResettable(connection),
-    );
+    const open = left.find(staysOpen);
     if (open !== undefined) {
       const { source, sourcePort } = open.connection.original;
       throw new AgentError(

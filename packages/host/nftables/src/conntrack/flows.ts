@@ -3,7 +3,6 @@ import type { PortProtocolName } from "@ringwall/wire";
 import { PORT_L4 } from "../rules/l4-protocol.ts";
 import { familyOf } from "../rules/protocol-match.ts";
 import { isClientPort } from "../rules/reversed.ts";
-import { type Connection, connectionOf } from "./connections.ts";
 import type { ConntrackEntry } from "./entry.ts";
 
 /** An established flow towards this host, as the input chain sees it. */
@@ -15,8 +14,6 @@ export interface Flow {
   readonly port: number;
   /** The port that the caller dialled, if this host redirected the flow from there to `port`. */
   readonly dialledPort?: number;
-  /** The port that the rules decide by, if a route led the flow from `port` to a published port. */
-  readonly hostPort?: number;
 }
 
 const PORT_PROTOCOLS = new Map<number, PortProtocolName>(
@@ -29,13 +26,12 @@ const PORT_PROTOCOLS = new Map<number, PortProtocolName>(
  *
  * A connection that predates tracking looks outbound if this host sent the first tracked packet. A
  * TCP flow from a `listening` port is therefore treated as inbound, and one to a client's port that is
- * not listening as outbound. `routedPort` returns this host's port that a guest's route has picked.
+ * not listening as outbound.
  */
 export function inboundFlowOf(
   entry: ConntrackEntry,
   local: ReadonlySet<string>,
   listening?: ReadonlySet<number>,
-  routedPort?: (connection: Connection) => number | undefined,
 ): Flow | undefined {
   const protocol = PORT_PROTOCOLS.get(entry.protocol);
   if (protocol === undefined) return undefined;
@@ -46,12 +42,7 @@ export function inboundFlowOf(
     const isReversed = protocol === "tcp" && !local.has(here) && listening?.has(sourcePort);
     return isReversed ? { ...flow, source: here, sourcePort: port, port: sourcePort } : undefined;
   }
-  const hostPort = routedPort?.(connectionOf(entry));
-  if (!local.has(here)) {
-    if (hostPort !== undefined) return { ...flow, port: dialledPort, hostPort };
-    return local.has(called) ? { ...flow, port: dialledPort } : undefined;
-  }
-  if (hostPort !== undefined) return { ...flow, dialledPort: hostPort };
+  if (!local.has(here)) return local.has(called) ? { ...flow, port: dialledPort } : undefined;
   if (local.has(called) && dialledPort !== port) return { ...flow, dialledPort };
   const isUnserved = protocol === "tcp" && listening?.has(port) === false;
   return isUnserved && isClientPort(port, sourcePort) ? undefined : flow;

@@ -2140,7 +2140,7 @@ export const ProblemKind = {
   BRIDGES_NOT_CUT: 1,
 
   /**
-   * Connections that the policy denies may be open, after a quarantine or a time without rules.
+   * Connections that the policy denies may still be open.
    *
    * @generated from enum value: PROBLEM_KIND_CONNECTIONS_NOT_ENDED = 2;
    */
@@ -2196,7 +2196,7 @@ export const ProblemKind = {
   CONTAINERS_WAITING: 9,
 
   /**
-   * TCP connections that were cut off, or whose endpoint has left its route, have not been reset.
+   * TCP connections whose endpoint has left its route have not been reset.
    *
    * @generated from enum value: PROBLEM_KIND_CONNECTIONS_NOT_RESET = 10;
    */

@@ -23,7 +23,7 @@ export interface OtherFirewallWatcherOptions {
   readonly warn: (message: string) => void;
 }
 
-const POLL_MS = 10_000;
+const POLL_MS = 30_000;
 /** Nothing shows that legacy rules, a route or a failed listing have changed, so those are read at this interval. */
 const REFRESH_MS = 600_000;
 const LISTING_MS = 5000;

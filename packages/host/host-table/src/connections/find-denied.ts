@@ -6,7 +6,10 @@ import { type Case, findReleased, judge, judgeByName } from "./judge.ts";
 import type { OpenConnection, OpenConnections } from "./open-connections.ts";
 
 /** Connections are judged this many at a time, so that the allowed ones take no memory. */
-const BATCH_SIZE = 10_000;
+const BATCH_SIZE = 5_000;
+
+/** How many kinds of allowed connection a search remembers, so that it need not judge their like again. */
+const MAX_REMEMBERED = 50_000;
 
 /** A connection that one of its ends may not have. */
 export interface Denial {
@@ -32,15 +35,20 @@ export interface Search {
 export async function findDenied(search: Search): Promise<{ denials: Denial[]; total: number }> {
   const { open, local, rules, earlier, names, scope } = search;
   const suspects: OpenConnection[] = [];
+  const allowed = new Set<string>();
   let batch: OpenConnection[] = [];
   let total = 0;
   await open.scan(local, (connection) => {
     total += 1;
     if (scope === "reversed" && !connection.isReversed) return;
-    if (batch.push(connection) < BATCH_SIZE) return;
+    if (allowed.has(kindOf(connection)) || batch.push(connection) < BATCH_SIZE) return;
     const cases = casesOf(batch, rules());
     const doubted = [...judge([...cases.keys()]).keys()].flatMap((each) => cases.get(each) ?? []);
-    for (const each of new Set(doubted)) suspects.push(each);
+    const isDoubted = new Set(doubted);
+    for (const each of batch) {
+      if (isDoubted.has(each)) suspects.push(each);
+      else if (allowed.size < MAX_REMEMBERED) allowed.add(kindOf(each));
+    }
     batch = [];
   });
   const cases = casesOf([...suspects, ...batch], rules());
@@ -81,14 +89,18 @@ export function findDeniedBothWays(
   return new Set(denied.flatMap((mirror) => mirrors.get(mirror) ?? []));
 }
 
-/** Returns the cases of the connections. Those that differ only in their source ports share theirs. */
+/** Connections that differ only in their source ports are of one kind. */
+function kindOf(connection: OpenConnection): string {
+  return `${connection.labels} ${connectionKey(connectionOf(connection))}`;
+}
+
+/** Returns the cases of the connections. Those of one kind share theirs. */
 function casesOf(
   connections: readonly OpenConnection[],
   rules: Checker,
 ): Map<Case, readonly OpenConnection[]> {
   const cases = new Map<Case, readonly OpenConnection[]>();
-  const keyOf = (each: OpenConnection) => `${each.labels} ${connectionKey(connectionOf(each))}`;
-  for (const alike of Map.groupBy(connections, keyOf).values()) {
+  for (const alike of Map.groupBy(connections, kindOf).values()) {
     const [first] = alike;
     if (first === undefined) continue;
     const connection = { ...connectionOf(first), labels: first.labels };

@@ -197,7 +197,7 @@ kernelSuite("established TCP connections of guests", () => {
     expect(await links.unexpected([], open, ["from"])).toEqual([]);
   });
 
-  it("survive the upgrade from the table of release 0.3.2, and a stricter policy", async () => {
+  it("survive the upgrade from the table of release 0.3.2, and a stricter policy that keeps them", async () => {
     const release = await unpackRelease(OLD_COMMIT);
     onTestFinished(() => rm(release, { recursive: true, force: true }));
     const { NftablesGuestBackend } = loadReleased(
@@ -208,7 +208,7 @@ kernelSuite("established TCP connections of guests", () => {
     const released = new NftablesGuestBackend({ directory: lab.directory, nft, readHostFile });
     expect(await released.install(allGuests()).finally(() => released.close())).toEqual(new Map());
     const open = await links.open(...FORWARDED);
-    await lab.backend().install(allGuests(CLOSED));
+    await lab.backend({ cutEstablished: false }).install(allGuests(CLOSED));
     for (const round of ["settling", "settled"])
       expect(await links.unexpected(open), round).toEqual([]);
   });

@@ -36,7 +36,7 @@ describe("readListOption", () => {
 describe("readWorkloads", () => {
   it("accepts sample flows only with the file backend", async () => {
     const estate = await listFile("utf8", JSON.stringify([{ workload: "web", sampleFlows: [] }]));
-    const options = { ...defaultsOf(AGENT_OPTIONS), estate };
+    const options = { ...defaultsOf(AGENT_OPTIONS), backend: "file", estate } as const;
     expect(await readWorkloads(options)).toMatchObject([{ sampleFlows: [] }]);
     await expect(readWorkloads({ ...options, backend: "nftables" })).rejects.toThrow(
       "needs --backend file",

@@ -37,7 +37,9 @@ describe("parseAlwaysAccept", () => {
   });
 
   it("adds always-send entries to DNS, unless the list says no-dns", () => {
-    const lists = ["", "udp/123", "no-dns,udp/123"].map(parseAlwaysSend).map(formatAlwaysAccept);
+    const lists = ["", "udp/123", "no-dns,udp/123"].map((text) =>
+      formatAlwaysAccept(parseAlwaysSend(text)),
+    );
     expect(lists).toEqual(["udp/53,tcp/53", "udp/53,tcp/53,udp/123", "udp/123"]);
   });
 

@@ -57,7 +57,9 @@ function stage(): { readonly files: string[]; readonly keys: string[] } {
   git("read-tree", "--empty");
   git("add", "-A");
   const files = git("ls-files", "-z").split("\0").filter(Boolean);
-  return { files, keys: files.filter((path) => PRIVATE_KEY.test(read(path))) };
+  // For a checkout in /tmp, a server's folder gets a copy of nats-server, whose code has such text.
+  const texts = files.filter((path) => !path.endsWith("/bin/nats-server"));
+  return { files, keys: texts.filter((path) => PRIVATE_KEY.test(read(path))) };
 }
 
 describe("git add -A in a policy repo", { timeout: 120_000 }, () => {

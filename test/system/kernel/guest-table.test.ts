@@ -200,7 +200,7 @@ kernelSuite("the table of guests", () => {
     await check([{ from: "bridged1", to: "far" }], probes);
   });
 
-  it("keeps connections across changes and restarts, but not for an address's next holder", {
+  it("can keep connections across changes and restarts, but not for an address's next holder", {
     tags: "core",
   }, async () => {
     const request = { from: "far", to: "routed1", sourcePort: 5000, port: 80 } as const;
@@ -216,7 +216,7 @@ kernelSuite("the table of guests", () => {
       bindings: new Map([...table.bindings].map(([at, old]) => [at, { ...old, workload: "next" }])),
     };
     await connect();
-    backend = lab.backend();
+    backend = lab.backend({ cutEstablished: false });
     await install({ routed1: ISOLATED });
     await check([request, reply], [{ from: "far", to: "routed1" }]);
     await install({});
@@ -224,7 +224,7 @@ kernelSuite("the table of guests", () => {
     await check(FROM_NODE, [request, reply]);
     // The address changes hands while no agent runs.
     await connect();
-    backend = lab.backend();
+    backend = lab.backend({ cutEstablished: false });
     await backend.install(reused);
     await check(FROM_NODE, [request, reply]);
   });

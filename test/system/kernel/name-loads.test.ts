@@ -193,15 +193,16 @@ kernelSuite("name sets in loads", () => {
     await expectReach(KNOWN);
   });
 
-  it("closes a removed pattern for new connections, and fills it when it returns", {
+  it("closes a removed pattern, also for open connections, and fills it when it returns", {
     tags: "core",
   }, async () => {
-    const talk = () => Promise.all(clients.map((client) => client.call("talk", KNOWN[0], PORT)));
+    const talk = (waitMs?: number) =>
+      Promise.all(clients.map((client) => client.call("talk", KNOWN[0], PORT, waitMs)));
     expect(await talk()).toEqual([true, true]);
     expect(await perform("update", allowing("*.other.test"))).toBe("changed rules");
     expect(await lab.sh("node", "nft -t list ruleset")).not.toContain(SET);
     await expectReach([], KNOWN);
-    expect(await talk()).toEqual([true, true]);
+    expect(await talk(SILENCE_MS)).toEqual([false, false]);
     expect(await perform("update")).toBe("changed rules");
     await expectReach(KNOWN);
     expect(await perform("repair")).toEqual([0, 0]);

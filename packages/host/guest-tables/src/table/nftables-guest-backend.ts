@@ -292,7 +292,7 @@ export class NftablesGuestBackend implements GuestBackend {
     const lack = this.#driver.kernel.explain("source checks", this.#table);
     if (lack && this.#table && isEnforcing(this.#table.source))
       return `${lack}, so a guest that forges its source address escapes its outbound rules`;
-    return this.#ender.pending ?? this.#connections?.problem ?? "";
+    return this.#connections?.problem || (this.#ender.pending ?? "");
   }
 
   async findGaps(): Promise<AddressGaps> {

@@ -114,6 +114,8 @@ kernelSuite("ringwall demo --kernel", () => {
       "enforced",
       "--expect",
       "2",
+      "--override",
+      "demo",
     ]);
     expect(change.stderr.replace(/^waiting .*\n/gm, "")).toBe("");
     expect(change.code).toBe(0);

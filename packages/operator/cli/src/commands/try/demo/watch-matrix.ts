@@ -148,7 +148,7 @@ function tryLines(reach: DevAccess): string[] {
     `  ${ringwall} explain stg-api-1 payments-1 8444/tcp`,
     `  ${ringwall} explain payments-1 web-1 443/tcp`,
     "Change something in a second terminal and watch the effect:",
-    `  ${ringwall} mode role=web,env=prod enforced --expect 2`,
+    `  ${ringwall} mode role=web,env=prod enforced --expect 2 --override demo`,
     `  ${ringwall} label batch-1 role=web`,
     `  ${ringwall} quarantine cart-1`,
     "Ctrl-C removes everything.",

@@ -104,14 +104,12 @@ export async function connectBus(options: BusOptions): Promise<Bus> {
       if (error instanceof BusError) throw error;
       options.onFailedAttempt?.(error);
       const reason = messageOf(error);
-      const refusal = describeAuthError(error);
-      const denied = refusal !== undefined;
-      const message = `NATS at ${redactedUrl} ${refusal ?? "is not reachable"}: ${reason}`;
+      const denial = asDenial(options.url, error);
+      const message = denial?.message ?? `NATS at ${redactedUrl} is not reachable: ${reason}`;
       const leftMs = patienceMs - (performance.now() - started);
       const isOver = options.failFast === true || leftMs <= 0;
-      if (isOver || (denied && options.endIfDenied === true)) {
-        throw new BusError(denied ? "denied" : "unreachable", message, { cause: error });
-      }
+      if (denial && (isOver || options.endIfDenied === true)) throw denial;
+      if (isOver) throw new BusError("unreachable", message, { cause: error });
       if (!told && options.signal?.aborted !== true) {
         told = true;
         const long = Number.isFinite(patienceMs) ? `for ${patienceMs / 1000} s` : "indefinitely";
@@ -125,6 +123,14 @@ export async function connectBus(options: BusOptions): Promise<Bus> {
       });
     }
   }
+}
+
+/** Returns BusError `denied` if an attempt to connect has failed for the credentials or the certificate. */
+export function asDenial(url: string, error: unknown): BusError | undefined {
+  const refusal = describeAuthError(error);
+  if (refusal === undefined) return undefined;
+  const message = `NATS at ${redactUrl(url)} ${refusal}: ${messageOf(error)}`;
+  return new BusError("denied", message, { cause: error });
 }
 
 /**

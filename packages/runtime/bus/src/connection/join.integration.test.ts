@@ -26,11 +26,15 @@ afterAll(async () => {
 });
 
 /** Makes a token whose requests get the errors in `codes`, in order, and then a credential. */
-async function tokenAnswered(codes: string[]): Promise<{ text: JoinToken; keys: string[] }> {
+async function tokenAnswered(
+  codes: string[],
+  terms = {},
+): Promise<{ text: JoinToken; keys: string[] }> {
   const key = KeyPair.create("user");
   const token = readSigners(nats.keysOf("registrar")).sign("join", key.publicKey, {
     name: "j",
     nowMs: Date.now(),
+    ...terms,
   });
   const { ask, answer } = relay.names.enrol(key.publicKey);
   const keys: string[] = [];
@@ -57,6 +61,13 @@ describe("joining a host", { timeout: 60_000 }, () => {
 
   it("does not retry a refusal", async () => {
     const { text } = await tokenAnswered(["token-used-up"]);
+    await expect(joinHost({ text, workloads })).rejects.toMatchObject({ code: "denied" });
+  });
+
+  it("is denied if the token expires meanwhile", async () => {
+    const { text } = await tokenAnswered(Array(99).fill("unavailable"), {
+      endsMs: Date.now() + 4000,
+    });
     await expect(joinHost({ text, workloads })).rejects.toMatchObject({ code: "denied" });
   });
 

@@ -15,7 +15,7 @@ import {
   SignedJoinSchema,
 } from "@ringwall/wire";
 import { BusError } from "../errors.ts";
-import { type BusLog, connectBus } from "./connect.ts";
+import { asDenial, type BusLog, connectBus } from "./connect.ts";
 
 /**
  * Interval at which the join request is resent. An answer may be lost, or a service still starting.
@@ -93,6 +93,13 @@ export async function joinHost(options: JoinOptions): Promise<Login> {
     const credential = options.returns ? login.token : "";
     const wish = { workloads: [...workloads], renews, podToken, rejoins, credential };
     const say = () => bus.nc.publish(ask, encodeSignedJoin(login.key, key, wish));
+    // NATS closes the connection when the token expires, and then refuses the reconnect.
+    void (async () => {
+      for await (const status of bus.nc.status()) {
+        const denial = status.type === "error" && asDenial(url, status.error);
+        if (denial) answered.reject(denial);
+      }
+    })();
     say();
     const asking = setInterval(say, RESEND_INTERVAL_MS);
     const deadline = setTimeout(() => {

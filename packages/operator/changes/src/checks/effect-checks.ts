@@ -64,12 +64,12 @@ export const lockedOut: Check = ({ lockOuts = [], lacksDeadline }, options) => {
   if (lockOuts.length === 0 || acceptsLockOuts(options)) return undefined;
   const { size } = new Set(lockOuts.flatMap(({ workloads }) => workloads));
   const reason = `this could lock you out of ${size === 0 ? "enforced hosts" : count(size, "enforced host")}`;
-  const where = (ids: readonly string[]) =>
-    ids.length === 0 ? "; no registrar answers to tell on which hosts" : ` on ${formatIdList(ids)}`;
   return new OperatorError("refused", `${reason}; nothing was written`, {
     reason,
-    lines: lockOuts.map(
-      ({ ports, workloads }) => `fewer sources reach ${ports}${where(workloads)}`,
+    lines: lockOuts.flatMap(({ ports, workloads, cause }) =>
+      cause === undefined
+        ? `fewer sources reach ${ports} on ${formatIdList(workloads)}`
+        : [`fewer sources may reach ${ports}`, `cannot tell on which hosts: ${cause}`],
     ),
     hint: lacksDeadline
       ? "check that the rules still let you in, then add --override REASON"

@@ -18,8 +18,8 @@ export interface EffectFacts {
 }
 
 /**
- * Loads what the checks need. A change of modes needs the registry. Any other only gets a warning
- * while that is down, so that an operator can still commit. Throws OperatorError.
+ * Loads what the checks need. A change of modes needs the registry. Any other is checked as far as
+ * its documents allow while that is down, so that an operator can still commit. Throws OperatorError.
  *
  * @param checksLockOuts False if the change may lock somebody out, which spares reading the fleet.
  */
@@ -30,17 +30,12 @@ export async function readEffect(
   const essential = await findEssentialServices(comparison.operator, comparison.change);
   const modes = await modeEffect(comparison);
   const unchecked: FindingLine[] = [];
-  const warn = (what: string) => (error: unknown) => {
+  const agents = await previewFrozenAgents(comparison).catch((error: unknown) => {
     if (!(error instanceof OperatorError) || error.code === "interrupted") throw error;
-    const message = `could not check whether ${what}: ${error.message}`;
+    const message = `could not check whether all agents support these rules: ${error.message}`;
     unchecked.push({ file: "", line: 0, path: "", rule: "unchecked", message, warning: true });
     return undefined;
-  };
-  const agents = await previewFrozenAgents(comparison).catch(
-    warn("all agents support these rules"),
-  );
-  const lockOuts = checksLockOuts
-    ? await previewLockOuts(comparison).catch(warn("SSH stays open on enforced hosts"))
-    : [];
-  return { essential, modes: { ...modes, ...agents }, lockOuts: lockOuts ?? [], unchecked };
+  });
+  const lockOuts = checksLockOuts ? await previewLockOuts(comparison) : [];
+  return { essential, modes: { ...modes, ...agents }, lockOuts, unchecked };
 }

@@ -3,7 +3,7 @@ import { FleetModel } from "@ringwall/analysis";
 import { OperatorError } from "@ringwall/basics";
 import { assembleConfiguration, readDocuments } from "@ringwall/policy";
 import { WorkloadRecordSchema, WorkloadStatusSchema } from "@ringwall/wire";
-import { expect, it } from "vitest";
+import { describe, expect, it } from "vitest";
 import { assumedExemptions, previewLockOuts } from "./lock-outs.ts";
 
 it("assumes SSH for an agent without a report, and nothing for one that filters nothing", () => {
@@ -24,17 +24,44 @@ it("assumes SSH for an agent without a report, and nothing for one that filters 
   expect(ports).toEqual([22, undefined, 2222, undefined]);
 });
 
-it("goes by the documents while no registrar answers", async () => {
-  const side = (port) => {
-    const text = `{ kind: Ruleset, name: db, scope: role=db, rules: [{ peers: [role=web], ports: [${port}] }] }`;
-    return assembleConfiguration(readDocuments(text, "db.yaml").documents).configuration;
-  };
-  const preview = (port) =>
-    previewLockOuts({
+const allow = (peer, port) =>
+  `{ kind: Ruleset, name: p${port}, scope: role=db, rules: [{ peers: [${peer}], ports: [${port}] }] }`;
+const office = (cidr) => `{ kind: AddressGroup, name: office, cidrs: [${cidr}] }`;
+const label = (role) =>
+  `{ kind: Inventory, name: jump, workload: jump, labels: { role: ${role} } }`;
+const DENY =
+  "{ kind: Ruleset, name: no, tier: admin, scope: role=db, rules: [{ action: deny, peers: [role=web], entries: [any] }] }";
+const [BASTION, OFFICE] = [allow("role=bastion", 22), allow("{ addressGroup: office }", 22)];
+
+function side(documents) {
+  const read = readDocuments(documents.join("\n---\n"), "db.yaml");
+  expect(read.findings).toEqual([]);
+  return assembleConfiguration(read.documents).configuration;
+}
+
+describe.each([
+  ["no registrar answers", "transport", "workload.list"],
+  ["the fleet is too large", "refused", "analysis"],
+])("if %s", (cause, code, failing) => {
+  const fail = () => Promise.reject(new OperatorError(code, cause));
+
+  it.each([
+    ["the first rule for SSH", [], [BASTION], "22/tcp"],
+    ["a deny rule", [], [DENY], "22, 2222/tcp"],
+    ["a rule for a port that an agent reports", [], [allow("role=web", 2222)], "2222/tcp"],
+    ["a new prefix", [OFFICE, office("10.0.0.0/8")], [OFFICE, office("10.1.0.0/16")], "22/tcp"],
+    ["a new label", [BASTION, label("bastion")], [BASTION, label("web")], "22/tcp"],
+    ["a new label while SSH is open", [label("bastion")], [label("web")], undefined],
+    ["a rule for another port", [BASTION], [BASTION, allow("role=web", 443)], undefined],
+    ["deleting the last rule for SSH", [BASTION], [], undefined],
+  ])("the documents decide about %s", async (_, before, after, ports) => {
+    const found = await previewLockOuts({
       change: { puts: [{ path: "policy/ruleset/db/ruleset.yaml" }], removals: [] },
-      operator: { call: () => Promise.reject(new OperatorError("transport", "no answer")) },
-      documents: async () => ({ before: side(80), after: side(port) }),
+      operator: { call: async (name) => (name === failing ? fail() : { result: { case: "ok" } }) },
+      documents: async () => ({ before: side(before), after: side(after) }),
+      withWorkloads: fail,
+      statuses: async () => [{ facts: { always_accept: "", fallback: "tcp/2222" } }],
     });
-  expect(await preview(22)).toEqual([{ ports: "22/tcp", workloads: [] }]);
-  await expect(preview(443)).rejects.toThrow("no answer");
+    expect(found).toEqual(ports ? [{ ports, workloads: [], cause }] : []);
+  });
 });

@@ -8,27 +8,22 @@ import {
   SSH_FALLBACK,
 } from "@ringwall/analysis";
 import { OperatorError } from "@ringwall/basics";
-import {
-  type Configuration,
-  folderOf,
-  formatTargets,
-  type PolicyRule,
-  rulesetCompiler,
-  workloadRoles,
-} from "@ringwall/policy";
-import { appliesTo, openFallback } from "@ringwall/rendered/decide";
-import { notEnforcingCause, Protocol, RuleAction, RuleDirection } from "@ringwall/wire";
+import { folderOf, formatTargets, workloadRoles } from "@ringwall/policy";
+import { notEnforcingCause, readHostFacts, type WorkloadStatus } from "@ringwall/wire";
 import { hasGateway } from "../fleet/status.ts";
 import { unwrapResponse } from "../operator.ts";
 import type { BeforeAfter, Comparison } from "./before-after.ts";
 import { withSizeLimitError } from "./connection-effect.ts";
+import { portsAtRisk } from "./ports-at-risk.ts";
 
 /** Ports that some hosts close to at least one source. */
 export interface LockOut {
   /** For example `22/tcp`. */
   readonly ports: string;
-  /** Empty if no registrar answers, so that only the documents show the risk. */
+  /** Empty if only the documents show the risk. */
   readonly workloads: readonly string[];
+  /** Why the hosts are not known. */
+  readonly cause?: string;
 }
 
 /** The kinds of document that decide which sources a host accepts. */
@@ -36,7 +31,10 @@ const FOLDERS = (["Ruleset", "Service", "AddressGroup", "Inventory", "Containers
   (kind) => `${folderOf(kind)}/`,
 );
 
-/** Returns the fallback ports that a commit narrows on enforced hosts. Throws OperatorError. */
+/**
+ * Returns the fallback ports that a commit narrows on enforced hosts. If the fleet cannot be read or
+ * analyzed, returns those that it may narrow. Throws OperatorError.
+ */
 export async function previewLockOuts(comparison: Comparison): Promise<LockOut[]> {
   const { puts, removals } = comparison.change;
   const paths = [...puts, ...removals].map(({ path }) => path);
@@ -45,13 +43,15 @@ export async function previewLockOuts(comparison: Comparison): Promise<LockOut[]
     // A commit needs no registrar, so do not wait for one that is down.
     const answer = await comparison.operator.call("workload.list", { limit: 1 }, { once: true });
     unwrapResponse("workload.list", answer);
+    return await findLockOuts(comparison, await comparison.withWorkloads());
   } catch (error) {
     if (!(error instanceof OperatorError) || error.code === "interrupted") throw error;
-    const { before, after } = await comparison.documents();
-    if (sshRulesOf(before) === sshRulesOf(after)) throw error;
-    return [{ ports: formatTargets(exemptRanges(SSH_FALLBACK.inbound.fallback)), workloads: [] }];
+    const reported = (await statusesOf(comparison))?.flatMap(reportedFallback) ?? [];
+    const ports = portsAtRisk(await comparison.documents(), reported);
+    return ports.length === 0
+      ? []
+      : [{ ports: formatTargets(exemptRanges(ports)), workloads: [], cause: error.message }];
   }
-  return findLockOuts(comparison, await comparison.withWorkloads());
 }
 
 /** Like `previewLockOuts`, for any two sides. Asks for the agents' reports only if a host is enforced. */
@@ -61,28 +61,19 @@ export async function findLockOuts(
 ): Promise<LockOut[]> {
   const hosts = workloads.filter(({ host }) => host === undefined);
   if (workloadRoles(after, hosts).every(({ mode }) => mode !== "enforced")) return [];
-  const statuses = (await hasGateway(comparison.operator)) ? await comparison.statuses() : [];
+  const statuses = await statusesOf(comparison);
   const exemptions = assumedExemptions(new FleetModel(await comparison.records(), statuses));
   return groupByPorts(
     withSizeLimitError(() => narrowedFallbacks(before, after, workloads, exemptions)),
   );
 }
 
-/** Returns a text that changes with the rules that list or deny SSH. */
-function sshRulesOf(configuration: Configuration): string {
-  const { compile } = rulesetCompiler(configuration);
-  const { fallback } = SSH_FALLBACK.inbound;
-  const ssh = { direction: RuleDirection.INBOUND, protocol: Protocol.TCP, port: 22 };
-  const concernsSsh = (rule: PolicyRule) =>
-    openFallback([rule], fallback).length === 0 ||
-    (rule.origin !== undefined && rule.action === RuleAction.DENY && appliesTo(rule, ssh));
-  return JSON.stringify(
-    configuration.rulesets.flatMap((ruleset) =>
-      compile(ruleset)
-        .filter(concernsSsh)
-        .map(({ origin }) => [ruleset.scope, origin?.rule]),
-    ),
-  );
+async function statusesOf(comparison: Comparison): ReturnType<Comparison["statuses"]> {
+  return (await hasGateway(comparison.operator)) ? comparison.statuses() : [];
+}
+
+function reportedFallback({ facts }: WorkloadStatus): readonly string[] {
+  return readHostFacts(facts).fallback ?? [];
 }
 
 /**

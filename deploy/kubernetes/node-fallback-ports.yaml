@@ -32,7 +32,7 @@ rules:
         ports: ["10250"]
 ---
 kind: Ruleset
-name: kubernetes-etcd
+name: kubernetes-etcd-ports
 description: etcd, between control plane nodes
 scope:
   kubernetes.io/node/node-role.kubernetes.io/control-plane: ["true"]

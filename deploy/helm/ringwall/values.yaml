@@ -113,10 +113,12 @@ agent:
     configDirectory: /etc/cni/net.d
     # Default: /opt/cni/bin, or /home/kubernetes/bin on GKE.
     binDirectory: ""
-  # Ports that stay open on a node until a rule lists or denies them: sshd, the kubelet, the API server and etcd.
-  fallbackPorts: [ssh, tcp/10250, tcp/6443, tcp/2379, tcp/2380]
-  # What no rule can deny on a node, not even a quarantine, such as tcp/22@10.0.0.0/24.
-  alwaysAccept: []
+  # Ports that stay open on a node until a rule lists or denies them. auto is sshd, the kubelet, the
+  # API server and etcd: [ssh, tcp/10250, tcp/6443, tcp/2379, tcp/2380].
+  fallbackPorts: [auto]
+  # What no rule can deny on a node, not even a quarantine. If no entry has a prefix, also replace
+  # auto above with the ports that you want.
+  # alwaysAccept: [tcp/22@10.0.0.0/24]
   # Rules by domain name: see docs/policies/domain-names.md.
   dns:
     # The trusted resolvers, as clients dial them. auto is the kubelet's clusterDNS, which covers

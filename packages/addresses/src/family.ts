@@ -7,3 +7,6 @@ export function isIpv6(text: string): boolean {
 export function addressBits(text: string): 32 | 128 {
   return isIpv6(text) ? 128 : 32;
 }
+
+/** The prefixes that together hold every IPv4 and IPv6 address. */
+export const EVERY_PREFIX: readonly string[] = ["0.0.0.0/0", "::/0"];

@@ -18,7 +18,7 @@ export {
   patternsOfDomain,
 } from "./domain-names.ts";
 export { expandPrefixes } from "./expand-prefixes.ts";
-export { addressBits, isIpv6 } from "./family.ts";
+export { addressBits, EVERY_PREFIX, isIpv6 } from "./family.ts";
 export { interfaceAddresses } from "./interface-addresses.ts";
 export { isInterfacePattern, matchesInterface } from "./interface-names.ts";
 export { bytesOfIp, ipOfBytes } from "./ip-bytes.ts";

@@ -1,12 +1,19 @@
 {{- $agent := .Values.agent }}
 {{- $usesNri := has $agent.pods (list "auto" "nri") }}
-{{- /* With --reuse-values, the values are those of 0.8.0: they lack fallbackPorts, and have its default in alwaysAccept. */}}
-{{- $accepted := $agent.alwaysAccept }}
-{{- $fallback := $agent.fallbackPorts | default list }}
-{{- if eq (join "," $accepted) "tcp/22,tcp/10250,tcp/6443,tcp/2379,tcp/2380" }}
-{{- if not (hasKey $agent "fallbackPorts") }}{{ $fallback = prepend (rest $accepted) "ssh" }}{{ end }}
-{{- $accepted = list }}
+{{- /* Up to 0.8.0, alwaysAccept had all open ports, and no prefixes. With --reuse-values, there is no fallbackPorts. */}}
+{{- $oldDefault := list "tcp/22" "tcp/10250" "tcp/6443" "tcp/2379" "tcp/2380" }}
+{{- $accepted := $agent.alwaysAccept | default list }}
+{{- $isOldDefault := eq (join "," $accepted) (join "," $oldDefault) }}
+{{- $fallback := hasKey $agent "fallbackPorts" | ternary $agent.fallbackPorts ($isOldDefault | ternary (list "auto") list) | default list }}
+{{- if has "auto" $fallback }}
+{{- $left := $oldDefault }}
+{{- range $accepted }}{{ $left = without $left . }}{{ end }}
+{{- if and (hasKey $agent "alwaysAccept") $left (not (contains "@" (join "," $accepted))) }}
+{{- fail (printf "agent.alwaysAccept no longer closes the ports that it leaves out (%s). Set agent.fallbackPorts to [] to close them, or to [ssh, %s] to keep them open until a rule lists them." (join ", " $left) (join ", " (rest $oldDefault))) }}
 {{- end }}
+{{- $fallback = concat (prepend (rest $oldDefault) "ssh") (without $fallback "auto") }}
+{{- end }}
+{{- if $isOldDefault }}{{ $accepted = list }}{{ end }}
 {{- $env := dict
   "RINGWALL_BACKEND" "nftables"
   "RINGWALL_STATE_DIR" "/var/lib/ringwall"

@@ -92,6 +92,7 @@ export type FindingRule =
   | "test-failed"
   // Rule order.
   | "rule-shadowed"
+  | "fallback-open"
   // Observed flows.
   | "flow-denied"
   | "flow-unknown"

@@ -73,6 +73,11 @@ function actionRank(action: RuleAction): number {
 export function appliesTo(rule: DecisionRule, traffic: Traffic): boolean {
   const { direction, protocol, port } = traffic;
   if (rule.direction !== direction || !coversInterface(rule, traffic.interface)) return false;
+  return coversPort(rule, protocol, port);
+}
+
+/** True if a rule or an exemption covers a port. Without ports, it covers all of its protocol. */
+export function coversPort(rule: ProtocolPorts, protocol: Protocol, port: number): boolean {
   if (rule.protocol === Protocol.ANY) return true;
   return (
     rule.protocol === protocol &&

@@ -1,5 +1,5 @@
 /** The traffic that a host passes without a rule, as agents configure and report it. */
-import { packetCidr, parsePrefix } from "@ringwall/addresses";
+import { EVERY_PREFIX, packetCidr, parsePrefix } from "@ringwall/addresses";
 import {
   formatProtocolPorts,
   Protocol,
@@ -11,6 +11,7 @@ import {
 } from "@ringwall/wire";
 import type { BodyRule } from "./body-rules.ts";
 import type { DecisionRule } from "./decide.ts";
+import { isOldBaselineRule } from "./old-node-baseline.ts";
 import { distinctPortRanges } from "./traffic-classes.ts";
 
 /** An entry of a host's always-accept or always-send list. */
@@ -21,8 +22,6 @@ export interface ExemptTraffic extends ProtocolPorts {
 
 /** The id of the rules that `fallbackRules` returns. No rendered rule has it. */
 export const FALLBACK_RULE_ID = "fallback";
-
-const EVERY_ADDRESS: readonly string[] = ["0.0.0.0/0", "::/0"];
 
 /** Where a fallback stands among a policy's rules. */
 const FALLBACK_POSITIONS = {
@@ -60,7 +59,10 @@ export function openFallback(
   fallback: readonly ProtocolPorts[],
 ): ProtocolPorts[] {
   const allowing = rules.filter(
-    ({ direction, action }) => direction === RuleDirection.INBOUND && action === RuleAction.ALLOW,
+    (rule) =>
+      rule.direction === RuleDirection.INBOUND &&
+      rule.action === RuleAction.ALLOW &&
+      !isOldBaselineRule(rule),
   );
   return fallback.flatMap((entry) => {
     const { protocol } = entry;
@@ -92,7 +94,7 @@ export function fallbackRules<Rule extends DecisionRule>(
     ...FALLBACK_POSITIONS[position],
     protocol: traffic.protocol,
     ports: traffic.ports,
-    peerCidrs: EVERY_ADDRESS,
+    peerCidrs: EVERY_PREFIX,
   });
   if (direction !== RuleDirection.INBOUND) return fallback.map((each) => allow(each, "outbound"));
   const open = openFallback(rules, fallback);

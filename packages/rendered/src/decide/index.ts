@@ -19,6 +19,7 @@ export { type BodyRule, bodyRules, rulesInOrder } from "./body-rules.ts";
 export {
   appliesTo,
   compareRules,
+  coversPort,
   type Decision,
   type DecisionRule,
   decide,
@@ -35,4 +36,5 @@ export {
   openFallback,
   parseExemptTraffic,
 } from "./exemptions.ts";
+export { isOldBaselineRule } from "./old-node-baseline.ts";
 export { distinctPortRanges, distinctProtocols } from "./traffic-classes.ts";

@@ -80,12 +80,43 @@ const CASES: readonly Case[] = [
     ['FALLBACK_PORTS, value: "ssh,tcp/10250,tcp/6443,tcp/2379,tcp/2380"', 'ACCEPT, value: ""'],
   ],
   ["agent.fallbackPorts={ssh}", ['FALLBACK_PORTS, value: "ssh"', 'ACCEPT, value: ""']],
+  [
+    "agent.fallbackPorts={auto,tcp/50000}",
+    ['"ssh,tcp/10250,tcp/6443,tcp/2379,tcp/2380,tcp/50000"'],
+  ],
   ["agent.alwaysAccept={tcp/22@10.0.0.0/24}", ['ACCEPT, value: "tcp/22@10.0.0.0/24"']],
   ["agent.bootGate=true,agent.pods=off", [], ["BOOT_GATE", "/cni"]],
   ["agent.priorityClassName=", [], ["priorityClassName", "ResourceQuota"]],
 ];
 
 describe("a new installation", () => defineValueTests(CHART));
+
+describe("a values file of 0.8.0", () => {
+  const render = (accepted, ...flags) =>
+    renderChartIn(CHART, [
+      "--set-json",
+      `agent.alwaysAccept=${JSON.stringify(accepted)}`,
+      ...flags,
+    ]);
+
+  it("opens no port that its list had left out", { tags: "core" }, () => {
+    for (const accepted of [[], ["tcp/22", "tcp/6443"]]) {
+      expect(() => render(accepted)).toThrow(/no longer closes .*tcp\/10250.*agent.fallbackPorts/);
+      const chart = render(accepted, "--set-json", "agent.fallbackPorts=[]");
+      expect(chart).toContain('FALLBACK_PORTS, value: ""');
+      expect(chart).toContain(`ACCEPT, value: "${accepted}"`);
+    }
+  });
+
+  it("keeps a list that adds to the old default, and replaces that default", {
+    tags: "core",
+  }, () => {
+    const old = ["tcp/22", "tcp/10250", "tcp/6443", "tcp/2379", "tcp/2380"];
+    expect(render([...old, "tcp/50000"])).toContain(`ACCEPT, value: "${old},tcp/50000"`);
+    expect(render(old)).toContain('ACCEPT, value: ""');
+    expect(render(old)).toContain('FALLBACK_PORTS, value: "ssh,tcp/10250,');
+  });
+});
 
 it("the boot gate uses GKE's directory of CNI plugins there", () => {
   const flags = ["--set", "agent.bootGate=true", "--kube-version", "v1.34.1-gke.100"];

@@ -1,3 +1,4 @@
+import { EVERY_PREFIX } from "@ringwall/addresses";
 import { abbreviateList, count } from "@ringwall/basics";
 import { formatSelector } from "@ringwall/labels";
 import type {
@@ -17,7 +18,6 @@ import {
 import { icmpTypesOfPorts, Protocol, protocolHasPorts, protocolName } from "@ringwall/wire";
 import { type Callers, hostRoute } from "../connections/address-classes.ts";
 import { ANY_PATTERN } from "../connections/conditions.ts";
-import { EVERY_PREFIX } from "../connections/name-addresses.ts";
 import { ExplainError, explainConnection } from "../explain/explain-connection.ts";
 import { ruleLabel } from "../explain/explanation.ts";
 import { exemptionText } from "../explain/reasons.ts";

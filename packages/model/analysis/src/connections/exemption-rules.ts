@@ -1,4 +1,5 @@
 /** Expresses what a host passes without a rule as further rules, so that `decide` gives the kernel's answer. */
+import { EVERY_PREFIX } from "@ringwall/addresses";
 import type { PolicyRule } from "@ringwall/policy";
 import {
   type DecisionRule,
@@ -14,7 +15,6 @@ import {
   RuleDirection,
   RuleTier,
 } from "@ringwall/wire";
-import { EVERY_PREFIX } from "./name-addresses.ts";
 
 /** The traffic of one direction that a host passes without a rule. */
 export interface DirectedExemptions {

@@ -4,8 +4,6 @@ import { isIpv6, PRIVATE_NETWORKS } from "@ringwall/addresses";
 import { containsCidr } from "@ringwall/policy";
 import { lengthOf } from "./address-classes.ts";
 
-export const EVERY_PREFIX: readonly string[] = ["0.0.0.0/0", "::/0"];
-
 const GLOBAL_UNICAST = "2000::/3";
 /** The prefixes that agents ignore in DNS answers. */
 export const NEVER_LEARNED: readonly string[] = [

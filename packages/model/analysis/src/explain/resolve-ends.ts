@@ -1,5 +1,5 @@
 /** Resolves the `from` and `to` of a question to workloads and addresses. */
-import { packetCidr } from "@ringwall/addresses";
+import { EVERY_PREFIX, packetCidr } from "@ringwall/addresses";
 import { RingwallError } from "@ringwall/basics";
 import { matches } from "@ringwall/labels";
 import type { Configuration, EffectiveWorkload } from "@ringwall/policy";
@@ -11,7 +11,6 @@ import {
   lastRoutesOf,
   routesOf,
 } from "../connections/address-classes.ts";
-import { EVERY_PREFIX } from "../connections/name-addresses.ts";
 
 /** The source or destination of the connection to explain is invalid. */
 export class ExplainError extends RingwallError<"workload-unknown" | "address"> {

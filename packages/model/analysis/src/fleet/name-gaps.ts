@@ -1,15 +1,10 @@
 /** Gaps that arise because a verdict knows neither a name's addresses nor an address's names. */
 
-import { isIpv6 } from "@ringwall/addresses";
+import { EVERY_PREFIX, isIpv6 } from "@ringwall/addresses";
 import { effectiveWorkloads } from "@ringwall/policy";
 import { StatusReason } from "@ringwall/wire";
 import { ANY_PATTERN, hasDomainRules } from "../connections/conditions.ts";
-import {
-  EVERY_PREFIX,
-  isLearnable,
-  isPublic,
-  typicalParts,
-} from "../connections/name-addresses.ts";
+import { isLearnable, isPublic, typicalParts } from "../connections/name-addresses.ts";
 import { ruleLabel } from "../explain/explanation.ts";
 import { shortList } from "../explain/phrases.ts";
 import { PARTS_MAX, splitAllAddresses } from "../explain/resolve-ends.ts";

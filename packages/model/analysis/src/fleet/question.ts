@@ -1,5 +1,5 @@
 /** A connection between two ends of a fleet, and the rules' answer to it. */
-import { packetCidr } from "@ringwall/addresses";
+import { EVERY_PREFIX, packetCidr } from "@ringwall/addresses";
 import {
   type Configuration,
   isCidr,
@@ -13,7 +13,6 @@ import {
   isLocalRoute,
   lastRoutesOf,
 } from "../connections/address-classes.ts";
-import { EVERY_PREFIX } from "../connections/name-addresses.ts";
 import { withHosts } from "../connections/selector-filters.ts";
 import type { ConnectionQuery } from "../explain/connection-paths.ts";
 import {

@@ -12,6 +12,7 @@ import { findEmptyLists } from "./empty-lists.ts";
 import { checkEntries } from "./entries.ts";
 import { checkName, checkSelector } from "./grammar.ts";
 import { checkInventory } from "./inventory.ts";
+import { findOldBaselineRules } from "./old-node-baseline.ts";
 import { checkRoute } from "./route.ts";
 import { checkCidr, checkRuleset, type KnownNames } from "./ruleset.ts";
 
@@ -110,9 +111,14 @@ export function checkDocuments(
 export function admitTree(tree: ParsedTree): Finding[] {
   const found = [
     ...admit(tree.configuration, { fullPaths: true, unreadable: tree.unreadable }),
-    ...findEmptyLists(tree.configuration),
+    ...checkStoredForms(tree.configuration),
   ];
   return sortFindings([...tree.findings, ...locateFindings(found, tree.sources)]);
+}
+
+/** Finds what an earlier release accepted, and what now has another effect than it seems to. */
+export function checkStoredForms(configuration: Configuration): Finding[] {
+  return [...findEmptyLists(configuration), ...findOldBaselineRules(configuration)];
 }
 
 function createNameLookup(

@@ -11,9 +11,8 @@ import type { ParsedTree } from "../documents/policy-tree.ts";
 import type { LocatedDocument } from "../documents/read-document.ts";
 import { type Finding, sortFindings } from "../finding.ts";
 import { LIMITS } from "../limits.ts";
-import { admitTree, checkDocuments } from "./admit.ts";
+import { admitTree, checkDocuments, checkStoredForms } from "./admit.ts";
 import { countTests } from "./connection-tests.ts";
-import { findEmptyLists } from "./empty-lists.ts";
 
 /** How a document relates to the others. */
 interface Relations {
@@ -85,7 +84,7 @@ export class TreeValidator {
     };
     const known = { hasService: lookUp("Service"), hasAddressGroup: lookUp("AddressGroup") };
     const { findings, ruleIds } = checkDocuments(configuration, known, { fullPaths: true });
-    const found = [...findings, ...findEmptyLists(configuration)];
+    const found = [...findings, ...checkStoredForms(configuration)];
     if (found.length > 0) this.#findings.set(located, locateFindings(found, sources));
     const workload = configuration.inventory[0]?.workload;
     const claims = workload === undefined ? [...ruleIds] : [`workload ${workload}`];

@@ -18,6 +18,9 @@ const PREFIXES: ReadonlyMap<StatusReason, string> = new Map([
   [StatusReason.CONTAINERS_WAITING, "containers waiting:"],
   [StatusReason.CONNECTIONS_NOT_RESET, "connections not reset:"],
   [StatusReason.RULES_NOT_VERIFIED, "rules not verified:"],
+  [StatusReason.EXEMPTIONS_NOT_UPDATED, "exemptions not updated:"],
+  [StatusReason.NOT_GUARDED, "not guarded:"],
+  [StatusReason.GUESTS_NOT_GUARDED, "guests not guarded:"],
 ]);
 
 /** The reason that each problem of an agent is shown as, most serious first. */
@@ -28,6 +31,9 @@ export const PROBLEM_REASONS: ReadonlyMap<ProblemKind, StatusReason> = new Map([
   [ProblemKind.CONTAINERS_WAITING, StatusReason.CONTAINERS_WAITING],
   [ProblemKind.UNSPECIFIED, StatusReason.OTHER],
   [ProblemKind.CONNECTIONS_NOT_ENDED, StatusReason.CONNECTIONS_NOT_ENDED],
+  [ProblemKind.EXEMPTIONS_NOT_UPDATED, StatusReason.EXEMPTIONS_NOT_UPDATED],
+  [ProblemKind.NOT_GUARDED, StatusReason.NOT_GUARDED],
+  [ProblemKind.GUESTS_NOT_GUARDED, StatusReason.GUESTS_NOT_GUARDED],
   [ProblemKind.ADDRESSES_NOT_REPORTED, StatusReason.ADDRESSES_NOT_REPORTED],
   [ProblemKind.NAMES_NOT_LEARNED, StatusReason.NAMES_NOT_LEARNED],
   [ProblemKind.NOT_ROUTED, StatusReason.NOT_ROUTED],
@@ -39,6 +45,9 @@ export const PROBLEM_REASONS: ReadonlyMap<ProblemKind, StatusReason> = new Map([
 /** The reasons of a DEGRADED workload that denies every new connection that its latest policy does. */
 const WHOLLY_IN_FORCE: ReadonlySet<StatusReason | undefined> = new Set([
   StatusReason.CONNECTIONS_NOT_ENDED,
+  StatusReason.EXEMPTIONS_NOT_UPDATED,
+  StatusReason.NOT_GUARDED,
+  StatusReason.GUESTS_NOT_GUARDED,
   StatusReason.ADDRESSES_NOT_REPORTED,
   StatusReason.NAMES_NOT_LEARNED,
   StatusReason.SOCKETS_NOT_MOVED,

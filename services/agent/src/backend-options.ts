@@ -13,26 +13,7 @@ export async function readBackendOptions(
   values: AgentOptions,
   workloads: readonly unknown[],
 ): Promise<
-  Required<
-    Omit<
-      BackendDeps,
-      | "stateDir"
-      | "checker"
-      | "agent"
-      | "hasGuests"
-      | "guestAddresses"
-      | "ownAddresses"
-      | "ownHostCalls"
-      | "exemptCalls"
-      | "isNode"
-      | "warn"
-      | "names"
-      | "alwaysAccept"
-      | "alwaysSend"
-      | "fallback"
-      | "fallbackSend"
-    >
-  >
+  Required<Pick<BackendDeps, "addresses" | "hostsFile" | "nft" | "logPerSecond" | "cutEstablished">>
 > {
   const { backend, nft, logPerSecond, cutEstablished, hostsFile } = values;
   if (backend === "nftables" && workloads.length !== 1) {

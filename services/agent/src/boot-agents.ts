@@ -158,6 +158,7 @@ export async function bootAgents(
       });
       names?.watch(() => agent.reportNameProblem(names.problem, names.omitted));
       agent.reportNameProblem(names?.problem, names?.omitted);
+      reportExemptions(deps, agent);
       if (guests !== undefined) reportGuests(guests, agent);
       if (own.backend === "nftables") reportOtherFirewalls(deps, agent, facts, sendFacts);
       await containers?.host.attach(agent, guests, async () => {
@@ -187,6 +188,15 @@ export async function bootAgents(
   });
 }
 
+/** Reports while the host's rules lack a change of the traffic that needs no rule. */
+function reportExemptions({ exemptions, nats }: BootDeps, agent: AgentDriver): void {
+  const report = () =>
+    agent.reportProblem(ProblemKind.EXEMPTIONS_NOT_UPDATED, exemptions.problem ?? nats.problem);
+  exemptions.watchProblem(report);
+  nats.watchProblem(report);
+  report();
+}
+
 /** Keeps the fact `other_firewall` current. `changed` must start a new session. */
 function reportOtherFirewalls(
   { own, log, signal }: BootDeps,
@@ -210,15 +220,15 @@ function reportOtherFirewalls(
   signal.addEventListener("abort", () => watcher.stop());
 }
 
-/** Reports the guests' inventories, and the problems with their routes. */
+/** Reports the guests' inventories, and the problems that they give their host. */
 function reportGuests(guests: Guests, agent: AgentDriver): void {
   const { enforcer } = guests;
   guests.reportTo((guest, inventory) => agent.reportGuest(guest, inventory));
-  let reported: string | undefined;
+  let reported: TableEnforcer["hostProblems"] | undefined;
   const report = () => {
-    if (enforcer.routeProblem === reported) return;
-    reported = enforcer.routeProblem;
-    agent.reportProblem(ProblemKind.GUESTS_NOT_ROUTED, reported);
+    if (enforcer.hostProblems === reported) return;
+    reported = enforcer.hostProblems;
+    agent.reportProblems(reported);
   };
   enforcer.watch(report);
   report();

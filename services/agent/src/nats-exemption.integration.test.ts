@@ -2,7 +2,7 @@ import type { AgentTraffic } from "@ringwall/agent";
 import { MemoryBackend } from "@ringwall/agent/testing";
 import { connectBus } from "@ringwall/bus";
 import { eventually, freePort, startNats } from "@ringwall/testkit";
-import { expect, it, onTestFinished } from "vitest";
+import { expect, it, onTestFinished, vi } from "vitest";
 import { NatsExemption } from "./nats-exemption.ts";
 
 const LOG = { info: () => undefined, warn: () => undefined };
@@ -27,6 +27,17 @@ it("exempts the port of a Service address as Kubernetes writes it", async () => 
   const exemption = new NatsExemption(LOG);
   await exemption.allow("tcp://[fd00:96::7]:4223");
   expect(exemption.fact).toBe("tcp/4223");
+});
+
+it("has a problem until a retry has applied a change", async () => {
+  const [exemption, backend, seen] = [new NatsExemption(LOG), new RecordingBackend(), []];
+  exemption.watchProblem(() => seen.push(exemption.problem));
+  await exemption.attach(backend);
+  vi.spyOn(backend, "exemptAgent").mockRejectedValueOnce(new Error("no memory"));
+  await exemption.allow("nats://a.example:7422");
+  await exemption.retry();
+  expect(seen).toEqual(["cannot exempt the agent's own traffic: no memory", undefined]);
+  expect(backend.exempt.ports).toEqual([7422]);
 });
 
 it("exempts the port of a server that joins the cluster later", async () => {

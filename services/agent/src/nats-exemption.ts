@@ -16,7 +16,9 @@ export class NatsExemption {
   readonly #ports = new Set<number>();
   readonly #backends: EnforcementBackend[] = [];
   readonly #log: BusLog;
+  readonly #watchers: (() => void)[] = [];
   #resolvers: readonly string[] = [];
+  #problem: string | undefined;
 
   constructor(log: BusLog) {
     this.#log = log;
@@ -31,13 +33,28 @@ export class NatsExemption {
     return formatAlwaysAccept(agentExemptions(this.traffic));
   }
 
+  /** Why the rules in force lack the latest change. */
+  get problem(): string | undefined {
+    return this.#problem;
+  }
+
+  /** Calls `changed` when `problem` changes. */
+  watchProblem(changed: () => void): void {
+    this.#watchers.push(changed);
+  }
+
+  /** Applies the latest change again if it has failed. */
+  async retry(): Promise<void> {
+    if (this.#problem !== undefined) await this.#apply();
+  }
+
   /**
    * Applies the exemption to a backend, now and on every change. Rules that an earlier process left
    * in force may name another user or other ports.
    */
   async attach(backend: EnforcementBackend): Promise<void> {
     this.#backends.push(backend);
-    await this.#apply(backend);
+    await this.#apply([backend]);
   }
 
   /** Exempts the ports of comma-separated server URLs. Invalid URLs are reported on connecting. */
@@ -45,14 +62,14 @@ export class NatsExemption {
     const known = this.#ports.size;
     for (const port of serverPorts(urls)) this.#ports.add(port);
     if (this.#ports.size === known) return;
-    await Promise.all(this.#backends.map((backend) => this.#apply(backend)));
+    await this.#apply();
   }
 
   /** Exempts the agent's lookups at these resolvers instead of the former ones. */
   async useResolvers(resolvers: readonly string[]): Promise<void> {
     if (resolvers.join() === this.#resolvers.join()) return;
     this.#resolvers = resolvers;
-    await Promise.all(this.#backends.map((backend) => this.#apply(backend)));
+    await this.#apply();
   }
 
   /** Exempts the servers that a connection's cluster announces, now and until it closes. */
@@ -66,12 +83,16 @@ export class NatsExemption {
     await this.allow(nc.info?.connect_urls?.join(",") ?? "");
   }
 
-  async #apply(backend: EnforcementBackend): Promise<void> {
-    try {
-      await backend.exemptAgent?.(this.traffic);
-    } catch (error) {
-      const reason = messageOf(error);
-      this.#log.warn({ reason }, "cannot exempt the NATS ports from the outbound rules");
-    }
+  async #apply(backends = this.#backends): Promise<void> {
+    const problem = await Promise.all(
+      backends.map((each) => each.exemptAgent?.(this.traffic)),
+    ).then(
+      () => undefined,
+      (error: unknown) => `cannot exempt the agent's own traffic: ${messageOf(error)}`,
+    );
+    if (problem === this.#problem) return;
+    this.#problem = problem;
+    if (problem !== undefined) this.#log.warn({}, problem);
+    for (const changed of this.#watchers) changed();
   }
 }

@@ -259,6 +259,7 @@ export class AgentProcess {
     if (hasNetwork) await this.#inspectNetwork();
     const poll = () => {
       exemptions.refresh();
+      void this.#nats.retry();
       if (this.#connections.isOpen) checkHost();
       if (hasNetwork) void this.#inspectNetwork();
     };

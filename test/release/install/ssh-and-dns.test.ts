@@ -106,6 +106,9 @@ describe.skipIf(MISSING.length > 0)("SSH and DNS on a host that has upgraded fro
   });
 
   it("the fallback follows sshd, even if its configuration is unreadable, and no other program", async () => {
+    await server.run(`systemd-run -u moved -E HOME -p StandardOutput=file:/root/moved ${ssh(OTHER)} \
+      'while echo; do sleep 0.1; done'`);
+    await server.waitFor("test -s moved");
     const listen = (port: number) => `systemd-socket-activate -a -l ${port} /bin/echo SSH-2.0`;
     await host.run(`cp /usr/bin/systemd-socket-activate /usr/local/bin/sshd
       systemd-run -p User=nobody ${listen(3333).replace("systemd-socket-activate", "/usr/local/bin/sshd")}
@@ -119,6 +122,13 @@ describe.skipIf(MISSING.length > 0)("SSH and DNS on a host that has upgraded fro
     await server.run(`${ssh(OTHER, 2222)} true`);
     for (const port of [22, 3333, 4444, DENIED_PORT])
       await expectClosed(server, `bash -c ': </dev/tcp/${HOST}/${port}'`);
+  });
+
+  it("a session on sshd's former port outlasts a restart of the agent", async () => {
+    await host.run("systemctl restart ringwall-agent");
+    await apply("name: more, rules: [{ peers: [10.9.0.0/16], ports: [81] }]");
+    await expectGrowing("moved");
+    await server.run("systemctl stop moved");
   });
 
   it("the boot rules have sshd's port and the resolver, before the agent or sshd runs", async () => {

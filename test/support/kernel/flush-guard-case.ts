@@ -67,7 +67,7 @@ export async function holdsFlushGuards(nft: readonly string[]): Promise<void> {
       await run(`flush ruleset\n${fullScript(version)}`);
       expected.push(lines(await list()));
     }
-    guard.activate();
+    guard.activate(() => undefined);
     for (const [index, version] of history.entries()) {
       await run("flush ruleset\n");
       await guard.follow(version);

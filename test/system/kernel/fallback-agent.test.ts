@@ -1,5 +1,5 @@
 /** What a real agent with default settings does with SSH and DNS, after an upgrade from 0.8.0. */
-import { rm, writeFile } from "node:fs/promises";
+import { mkdir, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import {
@@ -71,6 +71,17 @@ kernelSuite("an upgraded agent's SSH and DNS", () => {
     await lab.shows("flows db", /22\/tcp.*fallback/);
     const sent = await lab.shows("flows db --outbound", /10\.1\.0\.2.* 53\/tcp/);
     expect(sent).not.toContain(lab.host("resolver").address());
+  });
+
+  it("the host is DEGRADED while a new resolver cannot be stored", async () => {
+    const stored = join(db().stateDir, "exemptions.json");
+    await rm(stored);
+    await mkdir(join(stored, "obstacle"), { recursive: true });
+    await writeFile(lab.file("resolv.conf"), `nameserver ${lab.host("other").address()}\n`);
+    await lab.shows("get workloads db", /DEGRADED.*exemptions not updated: cannot store/s);
+    await expect.poll(() => lab.probe("db", "other", 53), { timeout: ANSWER_MS }).toBe("open");
+    await rm(stored, { recursive: true });
+    await lab.synced();
   });
 
   it("a rule for port 22 that selects no workload closes the port", async () => {

@@ -224,7 +224,7 @@ kernelSuite("a host's fallback", () => {
     for (const caller of [bastion, other]) await caller.peer.hold("ssh", session, ANSWER_MS);
     const onlyBastion: OrderedText = ["in", "ordinary", "allow", "tcp/22", peers(bastion)];
     await enforce(policy(onlyBastion, CLOSED_IN));
-    await host.backend.exempt({ alwaysSend: [], fallback: ports("tcp/2222"), fallbackSend: [] });
+    await host.backend.exempt({ fallback: ports("tcp/2222"), formerFallback: ports("tcp/22") });
     await enforce(policy());
     expect(await other.peer.echo("ssh", ANSWER_MS)).toBe("open");
     await enforce(policy(["in", "admin", "deny", "any", peers(other)]));

@@ -289,7 +289,7 @@ kernelSuite("the flush guards", () => {
       warn,
     });
     opened.push(guard);
-    guard.activate();
+    guard.activate(() => undefined);
     const ssh: Probe = { from: "far", to: "node", port: 22, isTcp: true };
     await guard.follow(compileHostGuard(ruleset, options));
     expect(await lab.unexpected([], [ssh, ssh])).toEqual([]);

@@ -126,6 +126,36 @@ kernelSuite("another program's flush", () => {
     expect(await outcomes(lab, "stranger", ["db", "vm"])).toEqual(["silent"]);
   }, 300_000);
 
+  it.each([
+    ["ringwall_guard_draft", "not guarded"],
+    ["ringwall_guard_guests_draft", "guests not guarded"],
+  ])(
+    "is a problem of the host while nft refuses %s",
+    { timeout: 300_000 },
+    async (table, reason) => {
+      await using lab = await startLab();
+      const db = lab.host("db");
+      const [nft, broken] = [join(db.directory, "nft"), join(db.directory, "broken")];
+      await writeFile(
+        nft,
+        `#!/bin/sh
+      [ "$*" = "-f -" ] || exec nft "$@"
+      script=$(cat)
+      case "$script" in *${table}*) [ -e ${broken} ] && { echo 'Error: no memory' >&2; exit 1; } ;; esac
+      printf '%s\\n' "$script" | nft -f -`,
+        { mode: 0o755 },
+      );
+      await db.stopAgent();
+      await writeFile(broken, "");
+      db.startAgent({ args: ["--nft", nft] });
+      await lab.shows("get workloads db", new RegExp(`DEGRADED.*[^s] ${reason}: .*no memory`, "s"));
+      expect(await outcomes(lab, "web", ["db", "vm"], ANSWER_MS)).toEqual(["open"]);
+      await rm(broken);
+      await lab.synced();
+      await isGuarded(db);
+    },
+  );
+
   it("stays closed and is reported while the repair fails, until the mode changes", async () => {
     await using lab = await startLab();
     const db = lab.host("db");

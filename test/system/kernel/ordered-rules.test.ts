@@ -48,7 +48,7 @@ kernelSuite("ordered rules", () => {
     );
     const compile = {
       alwaysAccept: parseAlwaysAccept("22/tcp,ip-89"),
-      alwaysSend: parseAlwaysSend("tcp/123"),
+      alwaysSend: parseAlwaysSend("udp/53,tcp/53,tcp/123"),
     };
     server = await Machine.add(lab, "server", {
       addresses: ["10.1.0.1/16", "fd00:1::1/64"],

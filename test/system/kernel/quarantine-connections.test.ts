@@ -42,7 +42,7 @@ const NO_DRIFT = { repaired: 0, detail: "" };
 const AGENT = { uid: 990, ports: [4222] };
 const COMPILE = {
   alwaysAccept: parseAlwaysAccept("tcp/22,tcp/2222"),
-  alwaysSend: parseAlwaysSend("udp/123"),
+  alwaysSend: parseAlwaysSend("udp/53,tcp/53,udp/123"),
   agent: AGENT,
   logPerSecond: 0,
 };

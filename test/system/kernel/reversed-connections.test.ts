@@ -110,7 +110,7 @@ kernelSuite("connections that conntrack has reversed", () => {
       directory: lab.directory,
       compile: {
         alwaysAccept: parseAlwaysAccept("tcp/22"),
-        alwaysSend: parseAlwaysSend("tcp/22"),
+        alwaysSend: parseAlwaysSend("udp/53,tcp/53,tcp/22"),
         logPerSecond: 0,
       },
       nft: inNetns(lab.netns("node"), ["nft"]),

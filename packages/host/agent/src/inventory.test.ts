@@ -36,11 +36,11 @@ describe("parseAlwaysAccept", () => {
     expect(formatAlwaysAccept(ports)).toBe("tcp/22,sctp/10-20,vrrp,ip-89,esp,icmp/echo-request");
   });
 
-  it("adds always-send entries to DNS, unless the list says no-dns", () => {
+  it("reads always-send entries, among which no-dns is no traffic", () => {
     const lists = ["", "udp/123", "no-dns,udp/123"].map((text) =>
       formatAlwaysAccept(parseAlwaysSend(text)),
     );
-    expect(lists).toEqual(["udp/53,tcp/53", "udp/53,tcp/53,udp/123", "udp/123"]);
+    expect(lists).toEqual(["", "udp/123", "udp/123"]);
   });
 
   it.each(["22", "tcp/0", "tcp/65536", "tcp/0-9", "icmp/nope", "gre/1", "ip-6"])(

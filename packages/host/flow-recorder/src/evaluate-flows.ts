@@ -1,4 +1,10 @@
-import { type AddressRange, AGGREGATE_PREFIX_LENGTH, isIpv6, rangeOf } from "@ringwall/addresses";
+import {
+  type AddressRange,
+  AGGREGATE_PREFIX_LENGTH,
+  EVERY_PREFIX,
+  isIpv6,
+  rangeOf,
+} from "@ringwall/addresses";
 import type { SetElements } from "@ringwall/nftables";
 import { type AlwaysAccept, L4, peerCover, trafficOf } from "@ringwall/nftables";
 import {
@@ -59,7 +65,6 @@ interface Source extends AddressRange {
   readonly isV6: boolean;
 }
 
-const EVERY_ADDRESS: readonly string[] = ["0.0.0.0/0", "::/0"];
 const EXEMPT: FlowEvaluation = { verdict: FlowVerdict.ALWAYS_ACCEPTED, ruleId: "", deniedBy: "" };
 const UNSPECIFIED: FlowEvaluation = { verdict: FlowVerdict.UNSPECIFIED, ruleId: "", deniedBy: "" };
 const UNKNOWN: FlowEvaluation = { ...UNSPECIFIED, verdict: FlowVerdict.UNKNOWN };
@@ -216,7 +221,7 @@ function combine(evaluations: readonly FlowEvaluation[]): FlowEvaluation {
 function exemptionRule({ peer, ...traffic }: ExemptTraffic, direction: RuleDirection): BodyRule {
   return {
     ...traffic,
-    peerCidrs: peer === undefined ? EVERY_ADDRESS : [peer],
+    peerCidrs: peer === undefined ? EVERY_PREFIX : [peer],
     id: "",
     direction,
     action: RuleAction.ALLOW,

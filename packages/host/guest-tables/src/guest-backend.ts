@@ -110,6 +110,8 @@ export interface GuestBackend {
   extendClusterLease?(durationMs: number): Promise<void>;
   /** Why some calls of guests do not follow their routes, from what it already knows. */
   readonly routeProblem?: string | undefined;
+  /** Why another program's flush would open the guests. */
+  readonly guardProblem?: string | undefined;
   /**
    * Does the slow part of a drift check, for `repairDrift`. It may overlap with any other method, so
    * that no policy waits for it. Never rejects.

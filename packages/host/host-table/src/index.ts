@@ -7,13 +7,14 @@ export type {
   ProblemCauses,
   WouldDropReading,
 } from "./backend/backend.ts";
+export { BOOT_FILE } from "./backend/boot-script.ts";
 export { BACKENDS, type BackendDeps, createBackend } from "./backend/create-backend.ts";
 export { type DeferredOperation, deferredOperation } from "./backend/deferred-operation.ts";
 export { FileBackend, type FileBackendOptions, SCRIPT_FILE } from "./backend/file-backend.ts";
 export { readNamesFile, updateHostsFile } from "./backend/hosts-block.ts";
 export { NAMES_FILE } from "./backend/names-publisher.ts";
 export { type NftChecker, nftChecker } from "./backend/nft-check.ts";
-export { BOOT_FILE, NftablesBackend } from "./backend/nftables-backend.ts";
+export { NftablesBackend } from "./backend/nftables-backend.ts";
 export type { NftablesBackendOptions } from "./backend/nftables-backend-options.ts";
 export { OwnHostCalls } from "./backend/own-host-calls.ts";
 export { PolicyDriver } from "./backend/policy-driver.ts";

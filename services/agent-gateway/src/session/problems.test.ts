@@ -69,6 +69,9 @@ it.each([
   [ProblemKind.BRIDGES_NOT_CUT, "bridges not cut: why", false],
   [ProblemKind.CONNECTIONS_NOT_ENDED, "connections not ended: why", true],
   [ProblemKind.ADDRESSES_NOT_REPORTED, "addresses not reported: why", true],
+  [ProblemKind.NAMES_NOT_LEARNED, "names not learned: why", true],
+  [ProblemKind.EXEMPTIONS_NOT_UPDATED, "exemptions not updated: why", true],
+  [ProblemKind.NOT_GUARDED, "not guarded: why", true],
   [99, "why", false],
 ])("a host with problem %i shows `%s`, and converged is %s", (kind, detail, converged) => {
   const { bench, session, claim } = acknowledgedWith(kind);

@@ -2,13 +2,14 @@
 import { type NameProblem, PROBLEM_REASONS, type Problem, ProblemKind } from "@ringwall/wire";
 import type { Member } from "./session.ts";
 
-/** Replaces the problems of a host, except that with names, which only heartbeats carry. */
+/** Replaces the problems of a host. Only a heartbeat ends that with names, because an agent need not repeat it. */
 export function showHostProblems({ status }: Member, problems: readonly Problem[]): void {
   const kindOf = ({ kind }: Problem) =>
     PROBLEM_REASONS.has(kind) ? kind : ProblemKind.UNSPECIFIED;
   for (const kind of PROBLEM_REASONS.keys()) {
-    if (kind === ProblemKind.NAMES_NOT_LEARNED) continue;
-    status.setProblem(kind, problems.find((each) => kindOf(each) === kind)?.cause);
+    const cause = problems.find((each) => kindOf(each) === kind)?.cause;
+    if (cause !== undefined || kind !== ProblemKind.NAMES_NOT_LEARNED)
+      status.setProblem(kind, cause);
   }
 }
 

@@ -11,6 +11,8 @@ export interface StoredExemptions {
   readonly resolvers: readonly string[];
   /** Empty if sshd was never seen. */
   readonly sshPorts: readonly number[];
+  /** The ports that sshd has left, oldest first. */
+  readonly formerSshPorts: readonly number[];
   /** Present while the fallback would open a port that was closed before an upgrade. */
   readonly limit?: FallbackLimit | undefined;
 }
@@ -27,12 +29,15 @@ export async function readStoredExemptions(
   stateDir: string,
 ): Promise<StoredExemptions | undefined> {
   try {
-    const { resolvers, sshPorts, limit } = JSON.parse(await readFile(join(stateDir, FILE), "utf8"));
+    const text = await readFile(join(stateDir, FILE), "utf8");
+    const { resolvers, sshPorts, formerSshPorts, limit } = JSON.parse(text);
     const isValid =
       resolvers.every((each: string) => parseIp(each) !== undefined) &&
-      sshPorts.every((port: number) => Number.isInteger(port) && port > 0 && port <= 65_535) &&
+      [...sshPorts, ...formerSshPorts].every(
+        (port: number) => Number.isInteger(port) && port > 0 && port <= 65_535,
+      ) &&
       (limit === undefined || (typeof limit.setting === "string" && parseAlwaysAccept(limit.open)));
-    return isValid ? { resolvers, sshPorts, limit } : undefined;
+    return isValid ? { resolvers, sshPorts, formerSshPorts, limit } : undefined;
   } catch {
     return undefined;
   }

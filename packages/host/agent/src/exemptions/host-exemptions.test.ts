@@ -6,7 +6,7 @@ import { BOOT_FILE, type CompileOptions, compileNftables } from "@ringwall/host-
 import { parseAlwaysAccept, trafficOf } from "@ringwall/nftables";
 import { canonical } from "@ringwall/rendered";
 import { EnforcementMode, WorkloadPolicySchema } from "@ringwall/wire";
-import { afterEach, beforeEach, expect, it } from "vitest";
+import { afterEach, beforeEach, expect, it, vi } from "vitest";
 import { HostExemptions, type HostExemptionsOptions } from "./host-exemptions.ts";
 
 /** Without `ssh`, which would depend on this machine's sshd. */
@@ -80,4 +80,19 @@ it.each([
   [{ alwaysAccept: "tcp/22@bastion" }, "one address or prefix"],
 ])("refuses %j", async (options, message) => {
   await expect(start(options)).rejects.toThrow(message);
+});
+
+it("has a problem until a change is applied", async () => {
+  const lists = { alwaysAccept: "", alwaysSend: "", fallbackPorts: PORTS, resolvers: [] };
+  const exemptions = await HostExemptions.load({ ...lists, stateDir, log: () => undefined });
+  const apply = vi.fn().mockRejectedValueOnce(new Error("no memory"));
+  const seen = [];
+  exemptions.watchProblem(() => seen.push(exemptions.problem));
+  exemptions.follow(apply);
+  lists.resolvers.push("10.255.0.53");
+  await vi.waitUntil(() => seen.length > 0, 30_000);
+  exemptions.refresh();
+  await vi.waitUntil(() => seen.length > 1, 30_000);
+  await exemptions.stop();
+  expect(seen).toEqual(["cannot update the exemptions for DNS and SSH: no memory", undefined]);
 });

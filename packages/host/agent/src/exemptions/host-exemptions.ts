@@ -15,7 +15,7 @@ import {
   parseFallbackPorts,
   trafficOf,
 } from "@ringwall/nftables";
-import { distinctPortRanges, formatExemptTraffic } from "@ringwall/rendered";
+import { coversPort, distinctPortRanges, formatExemptTraffic } from "@ringwall/rendered";
 import { Protocol, type ProtocolPorts, type ReportedFacts } from "@ringwall/wire";
 import { LinkResolvers } from "../names/link-resolvers.ts";
 import { RESOLV_CONF, RESOLVED_CONF } from "../names/resolvers.ts";
@@ -30,6 +30,7 @@ import { readHostResolvers } from "./host-resolvers.ts";
 import { readOpenPorts } from "./old-boot-script.ts";
 import { createSshPortReader } from "./ssh-ports.ts";
 import { DEFAULT_SSH_PORT } from "./sshd-config.ts";
+import { listTcpListeners } from "./tcp-listeners.ts";
 import { PathWatcher } from "./watch-paths.ts";
 
 /** sshd writes the last of these once it listens. */
@@ -37,6 +38,13 @@ const WATCHED = [RESOLV_CONF, dirname(RESOLVED_CONF), "/run/sshd.pid"];
 
 /** How many of the resolvers that the host has had stay out of the recorded flows. */
 const MAX_SEEN_RESOLVERS = 256;
+
+/** How many of sshd's former ports keep their sessions. */
+const MAX_FORMER_SSH_PORTS = 8;
+
+/** The failures after which the rules, or those of the next boot, lack a change. */
+const NOT_APPLIED = "cannot update the exemptions for DNS and SSH";
+const NOT_STORED = "cannot store the resolvers and the ports of sshd";
 
 export interface HostExemptionsOptions {
   /** The texts of the three options. */
@@ -65,7 +73,8 @@ export class HostExemptions {
   readonly #links = new LinkResolvers(() => this.refresh());
   readonly #watcher = new PathWatcher(WATCHED, () => this.refresh());
   readonly #problems = new Map<string, string>();
-  #state: StoredExemptions = { resolvers: [], sshPorts: [] };
+  readonly #problemWatchers: (() => void)[] = [];
+  #state: StoredExemptions = { resolvers: [], sshPorts: [], formerSshPorts: [] };
   #hasUnknownUpstreams = true;
   #written: StoredExemptions | undefined;
   #rescuePorts: readonly AlwaysAccept[] = [];
@@ -77,7 +86,7 @@ export class HostExemptions {
   private constructor(options: HostExemptionsOptions) {
     this.#options = options;
     this.alwaysAccept = parseAlwaysAccept(options.alwaysAccept);
-    this.listedSend = parseAlwaysSend(options.alwaysSend, []);
+    this.listedSend = parseAlwaysSend(options.alwaysSend);
     this.#fallback = parseFallbackPorts(options.fallbackPorts);
     this.seenResolvers = exemptsDns(options.alwaysSend) ? new Set() : undefined;
   }
@@ -101,6 +110,7 @@ export class HostExemptions {
     return {
       alwaysSend: [...(hasDns ? dnsTo(this.resolvers) : []), ...this.listedSend],
       fallback: this.#fallbackPorts().open,
+      formerFallback: tcpPorts(this.#state.formerSshPorts),
       fallbackSend: hasDns && this.#hasUnknownUpstreams ? DNS.map(trafficOf) : [],
     };
   }
@@ -125,6 +135,17 @@ export class HostExemptions {
     };
   }
 
+  /** Why the rules, or those of the next boot, lack the latest change. Each `refresh` tries again. */
+  get problem(): string | undefined {
+    const failure = [NOT_APPLIED, NOT_STORED].find((each) => this.#problems.get(each));
+    return failure && `${failure}: ${this.#problems.get(failure)}`;
+  }
+
+  /** Calls `changed` when `problem` may have changed. */
+  watchProblem(changed: () => void): void {
+    this.#problemWatchers.push(changed);
+  }
+
   /** Calls `apply` after each change since `load`. After a failure, the next `refresh` calls it again. */
   follow(apply: () => Promise<void>): void {
     this.#apply = apply;
@@ -141,7 +162,7 @@ export class HostExemptions {
       this.#isQueued = false;
       if (this.#apply === undefined) return;
       this.#watcher.renew();
-      await this.#attempt("cannot update the exemptions for DNS and SSH", async () => {
+      await this.#attempt(NOT_APPLIED, async () => {
         await this.#read(stateDir);
         const next = [this.current, this.resolvers];
         if (isDeepStrictEqual(next, this.#applied)) return;
@@ -177,10 +198,9 @@ export class HostExemptions {
 
   async #read(stateDir: string): Promise<void> {
     const { resolvers: given, isInPod } = this.#options;
-    await this.#attempt("cannot find the ports of sshd; keeping the last known", async () => {
-      const sshPorts = this.#fallback.hasSsh ? await this.#readSshPorts() : [];
-      if (sshPorts.length > 0) this.#state = { ...this.#state, sshPorts };
-    });
+    await this.#attempt("cannot find the ports of sshd; keeping the last known", () =>
+      this.#followSshd(),
+    );
     this.#links.refresh();
     const host = await readHostResolvers(given, this.#links, this.resolvers);
     this.#hasUnknownUpstreams = host.hasUnknownUpstreams || isInPod;
@@ -189,11 +209,28 @@ export class HostExemptions {
     if (seen !== undefined && seen.size > MAX_SEEN_RESOLVERS) seen.clear();
     for (const address of host.addresses) seen?.add(address);
     this.#checkLimit();
-    await this.#attempt("cannot store the resolvers and the ports of sshd", async () => {
+    await this.#attempt(NOT_STORED, async () => {
       if (JSON.stringify(this.#state) === JSON.stringify(this.#written)) return;
       await writeStoredExemptions(stateDir, this.#state);
       this.#written = this.#state;
     });
+  }
+
+  /** Sessions stay on a port that sshd has left, until another program listens there. */
+  async #followSshd(): Promise<void> {
+    const { sshPorts: known, formerSshPorts: former } = this.#state;
+    if (!this.#fallback.hasSsh) {
+      this.#state = { ...this.#state, formerSshPorts: [] };
+      return;
+    }
+    const listeners = await listTcpListeners();
+    const found = await this.#readSshPorts(listeners);
+    const sshPorts = found.length > 0 ? found : known;
+    const { open } = this.#fallbackPorts();
+    const formerSshPorts = [...former, ...known.filter((port) => covers(open, Protocol.TCP, port))]
+      .filter((port) => !sshPorts.includes(port) && !listeners.some((each) => each.port === port))
+      .slice(-MAX_FORMER_SSH_PORTS);
+    this.#state = { ...this.#state, sshPorts, formerSshPorts };
   }
 
   /** Drops the limit once it withholds nothing, so that the fallback follows later changes of sshd. */
@@ -210,10 +247,7 @@ export class HostExemptions {
   /** Returns the fallback, with one entry for each protocol, and what the limit takes from it. */
   #fallbackPorts(): Record<"open" | "withheld", ProtocolPorts[]> {
     const { sshPorts, limit } = this.#state;
-    const ssh = (sshPorts.length > 0 ? sshPorts : [DEFAULT_SSH_PORT]).map((port) => ({
-      protocol: Protocol.TCP,
-      ports: [{ start: port, end: port }],
-    }));
+    const ssh = tcpPorts(sshPorts.length > 0 ? sshPorts : [DEFAULT_SSH_PORT]);
     const wanted = [...(this.#fallback.hasSsh ? ssh : []), ...this.#fallback.listed];
     const permitted = parseAlwaysAccept(limit?.open ?? "any").map(trafficOf);
     const select = (isPermitted: boolean) =>
@@ -233,19 +267,19 @@ export class HostExemptions {
 
   /** Logs a problem when it begins or changes. */
   #report(message: string, reason: string): void {
-    if (reason !== "" && reason !== this.#problems.get(message))
-      this.#options.log("warn", message, { reason });
+    if (reason === (this.#problems.get(message) ?? "")) return;
+    if (reason !== "") this.#options.log("warn", message, { reason });
     this.#problems.set(message, reason);
+    for (const changed of this.#problemWatchers) changed();
   }
 }
 
 function covers(entries: readonly ProtocolPorts[], protocol: Protocol, port: number): boolean {
-  return entries.some(
-    (entry) =>
-      (entry.protocol === protocol || entry.protocol === Protocol.ANY) &&
-      (entry.ports.length === 0 ||
-        entry.ports.some(({ start, end }) => start <= port && port <= end)),
-  );
+  return entries.some((entry) => coversPort(entry, protocol, port));
+}
+
+function tcpPorts(ports: readonly number[]): ProtocolPorts[] {
+  return ports.map((port) => ({ protocol: Protocol.TCP, ports: [{ start: port, end: port }] }));
 }
 
 function format(entries: readonly ProtocolPorts[]): string[] {

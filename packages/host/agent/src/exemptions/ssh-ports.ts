@@ -5,7 +5,7 @@
 import { statSync } from "node:fs";
 import { connect } from "node:net";
 import { readConfiguredPorts } from "./sshd-config.ts";
-import { listTcpListeners, type TcpListener } from "./tcp-listeners.ts";
+import type { TcpListener } from "./tcp-listeners.ts";
 
 const SSHD_CONFIG = "/etc/ssh/sshd_config";
 
@@ -19,14 +19,12 @@ const GREETING_MS = 1000;
 const GREETING_TRIES = 3;
 const WILDCARDS: Readonly<Record<string, string>> = { "0.0.0.0": "127.0.0.1", "::": "::1" };
 
-/** Returns a function that lists the ports on which sshd listens now. It rejects if sockets cannot be listed. */
-export function createSshPortReader(): () => Promise<number[]> {
+/** Returns a function that finds the ports of sshd among all listeners. */
+export function createSshPortReader(): (all: readonly TcpListener[]) => Promise<number[]> {
   /** By socket inode, so that sshd logs one such call for each socket. */
   let greetings = new Map<number, { isSshd: boolean | undefined; tries: number }>();
-  return async () => {
-    const listeners = (await listTcpListeners()).filter(
-      ({ uid, address }) => uid === 0 && !isLoopback(address),
-    );
+  return async (all) => {
+    const listeners = all.filter(({ uid, address }) => uid === 0 && !isLoopback(address));
     if (listeners.length === 0) return [];
     const configured = readConfiguredPorts(SSHD_CONFIG);
     const isConfigured = ({ port }: TcpListener) => configured.includes(port);

@@ -1,7 +1,8 @@
 import { AgentError, Semaphore } from "@ringwall/basics";
 import type { BoundGuests } from "@ringwall/flow-recorder";
 import { bootTableOf } from "@ringwall/guest-tables";
-import type { BodyDigest, WorkloadPolicy } from "@ringwall/wire";
+import type { ProblemCauses } from "@ringwall/host-table";
+import { type BodyDigest, ProblemKind, type WorkloadPolicy } from "@ringwall/wire";
 import type { HostFault } from "../host-fault.ts";
 import { RetryScheduler } from "../runtime/retry-scheduler.ts";
 import type { Bindings, ContainerPlan, LocalGuest } from "./bindings.ts";
@@ -68,7 +69,7 @@ export class TableEnforcer implements GuestEnforcer {
   readonly #problems = { source: "", backend: "" };
   #bootError: string | undefined;
   #grant: HostState["clusterLease"];
-  #routeProblem: string | undefined;
+  #hostProblems: ProblemCauses = new Map();
   #status: GuestStatus = { unbound: [], problem: "" };
   #needsCheck: ((error?: string) => void) | undefined;
   readonly #cancelTimer: (() => void) | undefined;
@@ -129,9 +130,9 @@ export class TableEnforcer implements GuestEnforcer {
     return this.#nodeRoutes.isBehind ? this.settled() : undefined;
   }
 
-  /** Why some calls of guests do not follow their routes. Watchers are told when it changes. */
-  get routeProblem(): string | undefined {
-    return this.#routeProblem;
+  /** What fails although the guests' rules are in force. Watchers are told when it changes. */
+  get hostProblems(): ProblemCauses {
+    return this.#hostProblems;
   }
 
   /** The namespaces whose pods are opened if their policies are overdue. */
@@ -436,11 +437,15 @@ export class TableEnforcer implements GuestEnforcer {
     const problem = [lost, this.outdatedReason, this.#bootError].filter(Boolean).join("; ");
     const status = this.#gaps.report(unbound, unlisted, problem, this.installed?.inputs.containers);
     const isSame = status === this.#status || isSameStatus(status, this.#status);
-    const routeProblem = this.#nodeRoutes.problem ?? this.#options.backend.routeProblem;
-    const hasNews = !isSame || routeProblem !== this.#routeProblem;
+    const { routeProblem, guardProblem } = this.#options.backend;
+    const problems = new Map([
+      [ProblemKind.GUESTS_NOT_ROUTED, this.#nodeRoutes.problem ?? routeProblem],
+      [ProblemKind.GUESTS_NOT_GUARDED, guardProblem],
+    ]);
+    const isKnown = [...problems].every(([kind, cause]) => cause === this.#hostProblems.get(kind));
     this.#status = status;
-    this.#routeProblem = routeProblem;
-    if (hasNews) this.#notify();
+    if (!isKnown) this.#hostProblems = problems;
+    if (!isSame || !isKnown) this.#notify();
   }
 
   #notify(): void {

@@ -1,7 +1,7 @@
 import { create } from "@bufbuild/protobuf";
 import { createBodyWithSets, MemoryGuestBackend } from "@ringwall/guest-tables";
 import { bodyDigest, canonical } from "@ringwall/rendered";
-import { EnforcementMode, WorkloadPolicySchema } from "@ringwall/wire";
+import { EnforcementMode, ProblemKind, WorkloadPolicySchema } from "@ringwall/wire";
 import { expect, it, vi } from "vitest";
 import { TableEnforcer } from "./enforcer.ts";
 
@@ -88,7 +88,7 @@ it("keeps a route while it moves into the node's policy and back, in either orde
   await givePod(whole(3));
   await endGrace();
   expectInForce(whole(3));
-  expect(enforcer.routeProblem).toBeUndefined();
+  expect(routeProblem(enforcer)).toBeUndefined();
 });
 
 it("leaves a route that the node's policy goes on lacking to kube-proxy, and says so", async () => {
@@ -98,10 +98,10 @@ it("leaves a route that the node's policy goes on lacking to kube-proxy, and say
   await enforcer.followNodeRoutes(policyWith());
   await endGrace();
   expectInForce(NAMING);
-  expect(enforcer.routeProblem).toContain(`route ${NAME} are left to kube-proxy`);
+  expect(routeProblem(enforcer)).toContain(`route ${NAME} are left to kube-proxy`);
   await enforcer.followNodeRoutes(ofNode(2));
   expectInForce(whole(2));
-  expect(enforcer.routeProblem).toBeUndefined();
+  expect(routeProblem(enforcer)).toBeUndefined();
 });
 
 it("keeps a pod's rules if the host refuses the node's routes", async () => {
@@ -111,10 +111,10 @@ it("keeps a pod's rules if the host refuses the node's routes", async () => {
   backend.refuses.add(bodyDigest(whole(2)));
   await enforcer.followNodeRoutes(ofNode(2));
   expectInForce(NAMING);
-  expect(enforcer.routeProblem).toContain("the host refused the node's routes");
+  expect(routeProblem(enforcer)).toContain("the host refused the node's routes");
   await enforcer.followNodeRoutes(ofNode(3));
   expectInForce(whole(3));
-  expect(enforcer.routeProblem).toBeUndefined();
+  expect(routeProblem(enforcer)).toBeUndefined();
 });
 
 it("takes no lease while the kernel keeps older endpoints than the node's policy", async () => {
@@ -124,10 +124,14 @@ it("takes no lease while the kernel keeps older endpoints than the node's policy
   expect(await grant()).toBe(true);
   const install = vi.spyOn(backend, "install").mockRejectedValue(new Error("no memory"));
   await enforcer.followNodeRoutes(ofNode(2));
-  expect(enforcer.routeProblem).toContain("not installed");
+  expect(routeProblem(enforcer)).toContain("not installed");
   expect(await grant()).toBe(false);
   install.mockRestore();
   await enforcer.check();
   expectInForce(whole(2));
   expect(await grant()).toBe(true);
 });
+
+function routeProblem(enforcer) {
+  return enforcer.hostProblems.get(ProblemKind.GUESTS_NOT_ROUTED);
+}

@@ -9,7 +9,7 @@ import {
   SampleRecorder,
   type SampleSource,
 } from "@ringwall/flow-recorder";
-import type { EnforcementBackend } from "@ringwall/host-table";
+import type { EnforcementBackend, ProblemCauses } from "@ringwall/host-table";
 import {
   type ContainerNote,
   type InventoryReport,
@@ -207,7 +207,12 @@ export class AgentDriver {
 
   /** Reports a problem of the host that the backend does not see. An undefined cause ends it. */
   reportProblem(kind: ProblemKind, cause: string | undefined): void {
-    this.#step({ kind: "problems", causes: new Map([[kind, cause]]) });
+    this.reportProblems(new Map([[kind, cause]]));
+  }
+
+  /** Like `reportProblem`, for several kinds. */
+  reportProblems(causes: ProblemCauses): void {
+    this.#step({ kind: "problems", causes });
   }
 
   reportContainerNotes(notes: readonly ContainerNote[]): void {
@@ -277,7 +282,7 @@ export class AgentDriver {
 
   #reportBackendProblems(): void {
     const causes = this.#deps.backend.problems;
-    if (causes !== undefined) this.#step({ kind: "problems", causes });
+    if (causes !== undefined) this.reportProblems(causes);
     this.#retries.review();
   }
 

@@ -13,7 +13,6 @@ import {
 import { expect, it } from "vitest";
 import { body, wholePush } from "../guests/testing/pushes.ts";
 import { GuestBench } from "../runtime/testing/guest-bench.ts";
-import { REPAIR_REPORT_DELAY_MS } from "./contract.ts";
 import { opened } from "./testing/session-bench.ts";
 
 const RULE = {
@@ -45,14 +44,28 @@ it("a host reports an earlier name problem once its policy has domains", () => {
   });
 });
 
-it("early heartbeats follow the guests with domains, a new session and the recovery", async () => {
+it("a host's name problem is in the acknowledgement and in the next Hello", () => {
+  const problems = [{ kind: ProblemKind.NAMES_NOT_LEARNED, cause: "no resolver" }];
+  const bench = opened();
+  bench.step({ kind: "name-problem", cause: "no resolver" });
+  bench.snapshot(NAMED);
+  bench.applied();
+  const ack = bench.ups.findLast(({ body }) => body.case === "ack");
+  expect(ack.body.value).toMatchObject({ status: AckStatus.APPLIED, problems });
+  bench.step({ kind: "reconnected" });
+  bench.step({ kind: "timer", id: "hello" });
+  expect(bench.hello().problems).toMatchObject(problems);
+});
+
+it("heartbeats follow the guests with domains, a new session and the recovery at once", async () => {
   const node = await GuestBench.with({ a: NAMED, b: PLAIN });
+  let from = node.ups.length;
   const reported = async () => {
-    const from = node.ups.length;
-    await node.advance(REPAIR_REPORT_DELAY_MS);
+    await node.advance(0);
     const beats = node.ups
       .slice(from)
       .flatMap(({ body }) => (body.case === "heartbeat" ? body.value : []));
+    from = node.ups.length;
     return beats.map(({ nameProblem }) => nameProblem?.workloads);
   };
   node.agent?.reportNameProblem("no queue");

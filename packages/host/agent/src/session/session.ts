@@ -68,7 +68,10 @@ export class AgentSession {
   constructor(env: AgentEnv, boot: BootState, guests?: StoredGuests) {
     this.#workload = env.workload;
     this.#link = new Link(env, this.#createListener());
-    this.#problems = new ProblemReport(env.workload, this.#link);
+    this.#problems = new ProblemReport(env.workload, this.#link, {
+      host: () => this.inForce?.policy,
+      guests: () => this.guests?.inForce,
+    });
     this.#host = new HostMember(env.workload, this.#link, boot, this.#problems);
     if (guests !== undefined) this.takeGuests(guests);
   }
@@ -141,7 +144,7 @@ export class AgentSession {
   step(message: AgentMessage, moment: StepClock): readonly AgentEffect[] {
     this.#link.beginStep(moment);
     this.#handleMessage(message, moment);
-    this.#problems.update(this.inForce?.policy, this.guests?.inForce);
+    this.#problems.update();
     return this.#link.endStep();
   }
 

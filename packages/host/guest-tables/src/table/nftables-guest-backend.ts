@@ -251,6 +251,10 @@ export class NftablesGuestBackend implements GuestBackend {
     return this.#driver.kernel.explain("routes", this.#table) ?? this.#router.problem;
   }
 
+  get guardProblem(): string | undefined {
+    return this.#guard.pending;
+  }
+
   async persist(table: GuestTable | undefined, verifies: boolean): Promise<void> {
     // The addresses of Services and the routes to other hosts change too often, and open nothing.
     const { uplinks = [], guestBridges = [], logPerSecond, sources } = this.#table?.options ?? {};
@@ -356,7 +360,8 @@ export class NftablesGuestBackend implements GuestBackend {
 
   watch(changed: TableListener): () => void {
     const watched = [this.#driver, this.#ports, this.#containers, this.#ender];
-    const stops = [...watched.map((each) => each.watch(changed)), this.#guard.activate()];
+    const stops = watched.map((each) => each.watch(changed));
+    stops.push(this.#guard.activate(() => changed(false)));
     return () => {
       for (const stop of stops) stop();
     };

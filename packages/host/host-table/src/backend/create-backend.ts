@@ -16,7 +16,7 @@ export const BACKENDS = ["nftables", "file"] as const;
 /** Options and dependencies of `createBackend`. */
 export interface BackendDeps
   extends Pick<NftablesBackendOptions, "ownAddresses" | "ownHostCalls" | "exemptCalls">,
-    Pick<CompileOptions, "fallback" | "fallbackSend"> {
+    Pick<CompileOptions, "fallback" | "formerFallback" | "fallbackSend"> {
   /** The workload's state directory. */
   readonly stateDir: string;
   readonly alwaysAccept: readonly AlwaysAccept[];
@@ -56,6 +56,7 @@ export function createBackend(name: string, deps: BackendDeps): EnforcementBacke
     logPerSecond,
     ...(alwaysSend && { alwaysSend }),
     ...(deps.fallback && { fallback: deps.fallback }),
+    ...(deps.formerFallback && { formerFallback: deps.formerFallback }),
     ...(deps.fallbackSend && { fallbackSend: deps.fallbackSend }),
     ...(agent && { agent }),
     ...(hasGuests && { hasGuests }),

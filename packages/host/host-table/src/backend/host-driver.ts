@@ -65,7 +65,7 @@ export class HostDriver extends PolicyDriver<Ruleset> {
   }
 
   override watch(changed: TableListener): () => void {
-    const stops = [super.watch(changed), this.guard.activate()];
+    const stops = [super.watch(changed), this.guard.activate(() => changed(false))];
     return () => {
       for (const stop of stops) stop();
     };

@@ -1,6 +1,4 @@
-import { join } from "node:path";
 import { AgentError, Semaphore } from "@ringwall/basics";
-import { DerivedFile } from "@ringwall/files";
 import { interfaceAddresses } from "@ringwall/host-network";
 import {
   type AgentTraffic,
@@ -8,19 +6,15 @@ import {
   type Chain,
   Conntrack,
   type DriftFindings,
-  fullScript,
   type NftResponse,
-  NO_DRIFT,
-  overwriteScript,
   planUpdate,
-  RefusalClassifier,
   type TableListener,
   type TableUpdate,
   tableScript,
   toScript,
 } from "@ringwall/nftables";
 import { bodyDigest, type Canonical, ownRoutes } from "@ringwall/rendered";
-import { ProblemKind, type ProtocolPorts, type WorkloadPolicy } from "@ringwall/wire";
+import { ProblemKind, type WorkloadPolicy } from "@ringwall/wire";
 import { ConnectionEnder } from "../connections/connection-ender.ts";
 import type { ConnectionRules } from "../connections/connection-rules.ts";
 import { hostConnectionRules } from "../connections/host-rules.ts";
@@ -31,7 +25,7 @@ import { removeResetTables } from "../resets/connection-resetter.ts";
 import { RESET_KINDS } from "../resets/reset-table.ts";
 import { RouteResetter } from "../resets/route-resetter.ts";
 import type { CompileOptions } from "../table/compile.ts";
-import { compileRuleset, NO_RULES } from "../table/compile.ts";
+import { compileRuleset } from "../table/compile.ts";
 import type { Exemptions } from "../table/compile-options.ts";
 import { planCreation, planIncrementalUpdate } from "../table/incremental-update.ts";
 import { FALLBACK_COMMENTS, holdsPolicyRules, type Ruleset, TABLE } from "../table/ruleset.ts";
@@ -43,12 +37,14 @@ import type {
   InstalledPolicy,
   ProblemCauses,
 } from "./backend.ts";
+import { type BootExtras, BootScript } from "./boot-script.ts";
 import { type DeferredOperation, deferredOperation } from "./deferred-operation.ts";
 import { identifyHost, ofHost } from "./host-caller.ts";
 import { HostDriver } from "./host-driver.ts";
 import { NamesPublisher } from "./names-publisher.ts";
 import type { NftablesBackendOptions } from "./nftables-backend-options.ts";
 import { packetsByComment, readCounters, readMode } from "./read-table.ts";
+import { RulesetChecker } from "./ruleset-checker.ts";
 import { SocketMover } from "./socket-mover.ts";
 import { findUnreachableEndpoint } from "./unreachable-endpoints.ts";
 
@@ -61,12 +57,12 @@ interface Plan {
   readonly base?: Ruleset;
 }
 
-/** Number of ruleset structures cached as already checked. */
-const CHECK_CACHE_SIZE = 4;
+/** The problems that their sources log. */
+const SELF_LOGGED: readonly ProblemKind[] = [
+  ProblemKind.CONNECTIONS_NOT_RESET,
+  ProblemKind.NOT_GUARDED,
+];
 const LOAD_DETAILS = { elements: "changed peers", rules: "changed rules", table: "loaded whole" };
-
-/** File in the backend's directory that `nft -f` loads at boot, before the agent runs. */
-export const BOOT_FILE = "boot.nft";
 
 /**
  * Enforces policies in the kernel, in the table `inet ringwall`. A transaction either updates the
@@ -76,7 +72,7 @@ export class NftablesBackend implements EnforcementBackend {
   readonly name = "nftables";
   readonly deferred: readonly DeferredOperation[];
   readonly #driver: HostDriver;
-  readonly #classifier: RefusalClassifier;
+  readonly #checker: RulesetChecker;
   readonly #bridges: BridgeQuarantine;
   readonly #options: NftablesBackendOptions;
   readonly #names: NamesPublisher;
@@ -84,23 +80,18 @@ export class NftablesBackend implements EnforcementBackend {
   /** Its failure is no problem of the host, because the entries expire by themselves. */
   readonly #tcp: SocketMover;
   readonly #resets: RouteResetter;
-  readonly #boot: DerivedFile;
+  readonly #boot: BootScript;
   readonly #ender: ConnectionEnder;
   /** Keeps `exemptAgent` from overlapping with the calls that plan or change the table. */
   readonly #mutex = new Semaphore(1);
-  /** The earlier fallback ports, whose sessions stay when sshd moves to another port. */
-  readonly #fallbacks = new Map<string, ProtocolPorts>();
   #compile: CompileOptions;
   /** The plan of the last successful `check`, for the `install` that follows. */
   #checkedPlan: Plan | undefined;
-  #checked: readonly string[] = [];
   /** The policy that was installed or repaired last. */
   #policy: Canonical<WorkloadPolicy> | undefined;
   #problems: ProblemCauses = new Map();
   /** The last change of the exemptions in the kernel. */
   #exemptions: Exemptions | undefined;
-  /** The policy that the boot script holds, with the bridge table and the exemptions that it has for that policy. */
-  #persisted: { body: string; bridges: string; exemptions: Exemptions | undefined } | undefined;
 
   constructor(options: NftablesBackendOptions) {
     const { directory, nft, warn, localAddresses = interfaceAddresses } = options;
@@ -110,9 +101,7 @@ export class NftablesBackend implements EnforcementBackend {
     this.#compile = options.compile;
     const compile = () => this.#compile;
     this.#driver = new HostDriver({ table: TABLE, nft, directory, compile, warn }, options.names);
-    this.#classifier = new RefusalClassifier(() =>
-      this.#driver.check(compileRuleset(NO_RULES, options.compile)),
-    );
+    this.#checker = new RulesetChecker(this.#driver, options.compile);
     this.#names = new NamesPublisher(options);
     const hasContainers = (): boolean => [...(options.guestAddresses?.() ?? [])].length > 0;
     const identify = () => identifyHost(options.compile.hasGuests || hasContainers());
@@ -120,7 +109,7 @@ export class NftablesBackend implements EnforcementBackend {
     this.#udp = new SocketMover(conntrack, "udp", identify, own);
     this.#tcp = new SocketMover(conntrack, "tcp", identify, own);
     this.#resets = new RouteResetter(RESET_KINDS.routes, { nft, conntrack, identify, own, warn });
-    this.#boot = new DerivedFile(join(directory, BOOT_FILE));
+    this.#boot = new BootScript(directory, this.#driver.kernel);
     const resets = { inbound: RESET_KINDS.cut, outbound: RESET_KINDS.cutOutbound };
     this.#ender = new ConnectionEnder({ ...options, conntrack, localAddresses, resets });
     this.deferred = this.#listDeferred();
@@ -130,11 +119,6 @@ export class NftablesBackend implements EnforcementBackend {
     return this.#problems;
   }
 
-  /**
-   * Checks the structure of a full load with `nft -c`, and caches success because each check waits
-   * for a kernel grace period. Incremental updates are not checked: their own transaction finds any
-   * error and costs no more than a check.
-   */
   async check(policy: Canonical<WorkloadPolicy>): Promise<BackendResult> {
     return this.#exclusively(async () => {
       const plan = this.#plan(policy, this.#driver.installed);
@@ -162,8 +146,8 @@ export class NftablesBackend implements EnforcementBackend {
       if (previous && releases(previous, policy))
         await this.#ender.release(rules, this.#connectionRules(previous));
       const { ok, errorText, scope } = await this.#driver.install(ruleset, update);
-      if (!ok) return this.#refuse(ruleset, errorText);
-      this.#classifier.recordAccepted(ruleset.body);
+      if (!ok) return this.#checker.refuse(ruleset, errorText);
+      this.#checker.recordAccepted(ruleset);
       this.#policy = policy;
       await this.#bridges.follow(policy);
       await this.#udp.follow(ofHost(policy));
@@ -192,27 +176,18 @@ export class NftablesBackend implements EnforcementBackend {
 
   async exempt(exemptions: Exemptions): Promise<void> {
     await this.#mutex.run(async () => {
-      for (const each of this.#compile.fallback ?? [])
-        this.#fallbacks.set(JSON.stringify(each), each);
       this.#compile = { ...this.#compile, ...exemptions };
       this.#checkedPlan = undefined;
       const policy = this.#policy;
       if (policy === undefined) return;
       await this.#recompile(policy);
       this.#exemptions = exemptions;
-      if (this.#isBootScriptOutdated(policy, NO_DRIFT)) await this.persist(policy);
+      await this.#updateBootScript(policy);
     });
   }
 
   async persist(policy: Canonical<WorkloadPolicy>): Promise<void> {
-    const exemptions = this.#exemptions;
-    const ruleset = this.#rulesetOf(policy);
-    // Running the script again must not empty the name sets.
-    const script =
-      ruleset.names.patterns.length > 0 ? overwriteScript(ruleset) : fullScript(ruleset);
-    const bridges = this.#bridges.bootScript;
-    await this.#boot.write(this.#driver.kernel.adapt(script) + bridges);
-    this.#persisted = { body: bodyDigest(policy), bridges, exemptions };
+    await this.#boot.write(this.#rulesetOf(policy), this.#bootExtras);
     await this.#names.publish(policy.outboundRoutes);
   }
 
@@ -231,7 +206,6 @@ export class NftablesBackend implements EnforcementBackend {
   }
 
   async remove(): Promise<void> {
-    this.#persisted = undefined;
     this.#policy = undefined;
     await this.#ender.stop();
     await this.#driver.remove();
@@ -284,7 +258,7 @@ export class NftablesBackend implements EnforcementBackend {
       await this.#resets.follow(ofHost(expected));
       await this.#names.repeat();
       await this.#collectProblems();
-      if (this.#isBootScriptOutdated(expected, report)) await this.persist(expected);
+      await this.#updateBootScript(expected, report.repaired > 0);
       return {
         repaired: report.repaired + bridges.repaired,
         detail: report.detail || bridges.detail,
@@ -324,16 +298,15 @@ export class NftablesBackend implements EnforcementBackend {
             if (policy === undefined) return;
             await work(policy);
             await this.#collectProblems();
-            if (this.#isBootScriptOutdated(policy, NO_DRIFT)) await this.persist(policy);
+            await this.#updateBootScript(policy);
           }),
       );
     return [
-      this.#driver.guard,
       defer(
-        () => this.#bridges.problem,
+        () => this.#bridges.problem ?? this.#bridges.guardProblem,
         (policy) => this.#bridges.follow(policy),
       ),
-      ...[this.#ender, this.#udp, this.#tcp, this.#resets].map((each) =>
+      ...[this.#driver.guard, this.#ender, this.#udp, this.#tcp, this.#resets].map((each) =>
         defer(
           () => each.pending,
           () => each.retry(),
@@ -375,25 +348,25 @@ export class NftablesBackend implements EnforcementBackend {
       [ProblemKind.SOCKETS_NOT_MOVED, this.#udp.pending],
       [ProblemKind.CONNECTIONS_NOT_RESET, this.#resets.problem],
       [ProblemKind.NOT_ROUTED, notRouted],
+      [ProblemKind.NOT_GUARDED, this.#driver.guard.pending ?? this.#bridges.guardProblem],
     ]);
     for (const [kind, cause] of this.#problems) {
-      // A resetter logs its own failures.
-      const isLogged = cause === before.get(kind) || kind === ProblemKind.CONNECTIONS_NOT_RESET;
+      const isLogged = cause === before.get(kind) || SELF_LOGGED.includes(kind);
       if (cause !== undefined && !isLogged) this.#options.warn?.(cause);
     }
   }
 
-  /** True if the bridge table, the exemptions or the addresses that the table names, are newer than the policy's boot script. */
-  #isBootScriptOutdated(policy: Canonical<WorkloadPolicy>, { repaired }: DriftReport): boolean {
-    const mayHaveMoved = repaired > 0 && this.#driver.kernel.namesAddresses;
-    const { body, bridges, exemptions } = this.#persisted ?? {};
-    const hasChanged = bridges !== this.#bridges.bootScript || exemptions !== this.#exemptions;
-    return body === bodyDigest(policy) && (mayHaveMoved || hasChanged);
+  get #bootExtras(): BootExtras {
+    return { bridges: this.#bridges.bootScript, exemptions: this.#exemptions };
+  }
+
+  async #updateBootScript(policy: Canonical<WorkloadPolicy>, isRepaired = false): Promise<void> {
+    if (this.#boot.isOutdated(bodyDigest(policy), this.#bootExtras, isRepaired))
+      await this.persist(policy);
   }
 
   #connectionRules(policy: WorkloadPolicy): ConnectionRules {
-    const fallback = [...(this.#compile.fallback ?? []), ...this.#fallbacks.values()];
-    return hostConnectionRules(policy, { ...this.#compile, fallback }, this.#options);
+    return hostConnectionRules(policy, this.#compile, this.#options);
   }
 
   /** Runs `work` under the mutex and converts a `policy-not-expressible` error into a refusal. */
@@ -439,20 +412,8 @@ export class NftablesBackend implements EnforcementBackend {
     return { policy, ruleset: compileRuleset(policy, this.#compile) };
   }
 
+  /** An incremental update is not checked: its own transaction finds any error, and costs no more than a check. */
   async #checkStructure({ ruleset, update }: Plan): Promise<BackendResult> {
-    if (update !== undefined) return { ok: true, detail: "" };
-    const { body: _, ...contents } = ruleset;
-    const structure = tableScript(contents, 0);
-    if (!this.#checked.includes(structure)) {
-      const { ok, errorText } = await this.#driver.checkNext(ruleset);
-      if (!ok) return this.#refuse(ruleset, errorText);
-      this.#checked = [...this.#checked, structure].slice(-CHECK_CACHE_SIZE);
-    }
-    return { ok: true, detail: "" };
-  }
-
-  async #refuse({ body }: Ruleset, errorText: string): Promise<BackendResult> {
-    await this.#classifier.confirm(errorText, () => [{ key: body }]);
-    return { ok: false, detail: errorText };
+    return update === undefined ? this.#checker.check(ruleset) : { ok: true, detail: "" };
   }
 }

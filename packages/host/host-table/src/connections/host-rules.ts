@@ -49,7 +49,12 @@ function createChecker(
 ): Checker {
   const { alwaysAccept = [], alwaysSend = DNS, fallback = [], fallbackSend = [], agent } = options;
   const common = { workload: "host", policy, spared: natsTraffic(agent?.ports) } as const;
-  const inbound: Filter = { ...common, direction: "inbound", exempt: alwaysAccept, fallback };
+  const inbound: Filter = {
+    ...common,
+    direction: "inbound",
+    exempt: alwaysAccept,
+    fallback: [...fallback, ...(options.formerFallback ?? [])],
+  };
   const outbound: Filter = {
     ...common,
     direction: "outbound",

@@ -5,6 +5,7 @@ import { type AlwaysAccept, L4 } from "@ringwall/nftables";
 import {
   type BodyRule,
   bodyRules,
+  coversPort,
   quarantineRole,
   withExpiredPeers,
   withRules,
@@ -94,11 +95,8 @@ function verdictOf(each: Case, { verdict, deniedBy }: FlowEvaluation): Verdict |
 
 function isFallbackSession({ filter, connection, port, dialledPort = port }: Case): boolean {
   const protocol = protocolOfIpNumber(connection.protocol);
-  const ranges = (filter.direction === "inbound" ? (filter.fallback ?? []) : []).flatMap((entry) =>
-    entry.protocol === protocol ? entry.ports : [],
-  );
-  return ranges.some(({ start, end }) =>
-    [port, dialledPort].some((each) => start <= each && each <= end),
+  return (filter.direction === "inbound" ? (filter.fallback ?? []) : []).some((entry) =>
+    [port, dialledPort].some((each) => coversPort(entry, protocol, each)),
   );
 }
 

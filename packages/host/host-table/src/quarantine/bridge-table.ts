@@ -52,9 +52,10 @@ export function compileBridgeTable(policy: WorkloadPolicy): Table | undefined {
   };
 }
 
-/** The command that a `BridgeQuarantine` runs. Default: `nft`. */
+/** The command that a `BridgeQuarantine` runs, by default `nft`, and its log. */
 export interface BridgeCommands {
   readonly nft?: readonly string[] | undefined;
+  readonly warn?: ((message: string) => void) | undefined;
 }
 
 /**
@@ -63,7 +64,7 @@ export interface BridgeCommands {
  */
 export class BridgeQuarantine {
   readonly #driver: TableDriver;
-  /** A copy of the table. Its failure is not reported, and each repair tries it again. */
+  /** A copy of the table. */
   readonly #guard: FlushGuard;
   readonly #netns: Netns;
   /** True until this process has removed any table that an earlier one left. */
@@ -73,15 +74,25 @@ export class BridgeQuarantine {
   #problem: string | undefined;
   #changed: TableListener | undefined;
 
-  constructor({ nft }: BridgeCommands) {
+  constructor({ nft, warn }: BridgeCommands) {
     this.#driver = new TableDriver({ table: BRIDGE_TABLE, nft });
-    this.#guard = new FlushGuard({ table: GUARD_TABLES.bridges, nft, kernel: this.#driver.kernel });
+    this.#guard = new FlushGuard({
+      table: GUARD_TABLES.bridges,
+      nft,
+      kernel: this.#driver.kernel,
+      warn,
+    });
     this.#netns = netnsOf(nft ?? []);
   }
 
   /** Why the host's bridges may still forward. Undefined if they do not, or if it has none. */
   get problem(): string | undefined {
     return this.#problem;
+  }
+
+  /** Why a flush would remove the table, if that is loaded. `follow` tries again. */
+  get guardProblem(): string | undefined {
+    return this.#hasFailed ? undefined : this.#guard.pending;
   }
 
   /** The script that loads the table at boot. It is empty unless this kernel has accepted the table. */
@@ -125,7 +136,7 @@ export class BridgeQuarantine {
   /** Calls `changed` when another process modifies the table. Nothing is watched without a quarantine. */
   watch(changed: TableListener): () => void {
     this.#changed = changed;
-    this.#guard.activate();
+    this.#guard.activate(() => changed(false));
     if (this.#driver.installed !== undefined) this.#driver.watch(changed);
     return () => this.close();
   }

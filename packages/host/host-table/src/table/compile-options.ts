@@ -2,7 +2,9 @@ import type { AgentTraffic, AlwaysAccept } from "@ringwall/nftables";
 import type { ProtocolPorts } from "@ringwall/wire";
 
 /** The settings that follow the host's resolvers and its SSH server. */
-export type Exemptions = Required<Pick<CompileOptions, "alwaysSend" | "fallback" | "fallbackSend">>;
+export type Exemptions = Required<
+  Pick<CompileOptions, "alwaysSend" | "fallback" | "formerFallback" | "fallbackSend">
+>;
 
 /** The host's own settings, which shape the script together with the policy. */
 export interface CompileOptions {
@@ -12,6 +14,8 @@ export interface CompileOptions {
   readonly alwaysSend?: readonly AlwaysAccept[];
   /** Inbound ports that are open after all rules, unless an allow rule lists them. Default: none. */
   readonly fallback?: readonly ProtocolPorts[];
+  /** Ports that were a fallback. Only a deny rule ends the sessions that they still have. Default: none. */
+  readonly formerFallback?: readonly ProtocolPorts[];
   /** Outbound traffic that only the admin tier can deny. Default: none. */
   readonly fallbackSend?: readonly ProtocolPorts[];
   /** The agent's own connections, which outbound rules never deny. Default: none. */

@@ -62,7 +62,7 @@ const FULL = policy([
 it("compiles ordered rules to the golden script", async () => {
   const script = compileNftables(FULL, {
     alwaysAccept: parseAlwaysAccept("tcp/22,esp"),
-    alwaysSend: parseAlwaysSend("udp/123"),
+    alwaysSend: parseAlwaysSend("udp/53,tcp/53,udp/123"),
     agent: { uid: 990, ports: [4222] },
   });
   await expect(script).toMatchFileSnapshot("golden/ordered.golden.nft");

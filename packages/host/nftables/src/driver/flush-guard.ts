@@ -84,10 +84,13 @@ export class FlushGuard {
     return this.#failure;
   }
 
-  /** Lets the guard be held while something repairs the guarded table. Returns a function that ends this. */
-  activate(): () => void {
+  /**
+   * Lets the guard be held while something repairs the guarded table. Loads it in the background, and calls
+   * `failed` if that leaves it `pending`. Returns a function that ends the guard.
+   */
+  activate(failed: () => void): () => void {
     this.#isActive = true;
-    if (this.#wanted !== undefined) void this.retry();
+    if (this.#wanted !== undefined) void this.retry().then(() => this.pending && failed());
     return () => this.close();
   }
 

@@ -49,15 +49,11 @@ export function parseAlwaysAccept(text: string): readonly AlwaysAccept[] {
   return splitEntries(text).map((entry) => parseEntry("always-accept", entry));
 }
 
-/**
- * Like `parseAlwaysAccept`, for the traffic that a host may send under any policy. The result
- * includes `dns` unless the list has the entry `no-dns`.
- */
-export function parseAlwaysSend(text: string, dns = DNS): readonly AlwaysAccept[] {
-  const entries = splitEntries(text);
-  const listed = entries.filter((entry) => entry !== NO_DNS);
-  const parsed = listed.map((entry) => parseEntry("always-send", entry));
-  return exemptsDns(text) ? [...dns, ...parsed] : parsed;
+/** Like `parseAlwaysAccept`, for the traffic that a host may send under any policy. It skips the entry `no-dns`. */
+export function parseAlwaysSend(text: string): readonly AlwaysAccept[] {
+  return splitEntries(text)
+    .filter((entry) => entry !== NO_DNS)
+    .map((entry) => parseEntry("always-send", entry));
 }
 
 /** False if an `--always-send` list subjects DNS to the policy. */

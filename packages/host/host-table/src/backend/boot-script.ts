@@ -1,0 +1,49 @@
+import { join } from "node:path";
+import { DerivedFile } from "@ringwall/files";
+import { fullScript, type KernelSupport, overwriteScript } from "@ringwall/nftables";
+import type { Exemptions } from "../table/compile-options.ts";
+import type { Ruleset } from "../table/ruleset.ts";
+
+/** File in the backend's directory that `nft -f` loads at boot, before the agent runs. */
+export const BOOT_FILE = "boot.nft";
+
+/** What a boot script depends on, besides its policy. */
+export interface BootExtras {
+  /** The script of the table for a quarantined host's bridges. */
+  readonly bridges: string;
+  /** The last change of the exemptions in the kernel. */
+  readonly exemptions: Exemptions | undefined;
+}
+
+/** Writes the host's boot script, and remembers what is in it. */
+export class BootScript {
+  readonly #file: DerivedFile;
+  readonly #kernel: KernelSupport;
+  #written: (BootExtras & { readonly body: string }) | undefined;
+
+  constructor(directory: string, kernel: KernelSupport) {
+    this.#file = new DerivedFile(join(directory, BOOT_FILE));
+    this.#kernel = kernel;
+  }
+
+  async write(ruleset: Ruleset, extras: BootExtras): Promise<void> {
+    // Running the script again must not empty the name sets.
+    const script =
+      ruleset.names.patterns.length > 0 ? overwriteScript(ruleset) : fullScript(ruleset);
+    await this.#file.write(this.#kernel.adapt(script) + extras.bridges);
+    this.#written = { ...extras, body: ruleset.body };
+  }
+
+  /** True if the script is that of `body`, but has other extras, or may name addresses that a repair has changed. */
+  isOutdated(body: string, { bridges, exemptions }: BootExtras, isRepaired: boolean): boolean {
+    const written = this.#written;
+    if (written?.body !== body) return false;
+    const mayHaveMoved = isRepaired && this.#kernel.namesAddresses;
+    return mayHaveMoved || written.bridges !== bridges || written.exemptions !== exemptions;
+  }
+
+  remove(): Promise<void> {
+    this.#written = undefined;
+    return this.#file.remove();
+  }
+}

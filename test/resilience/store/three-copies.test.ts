@@ -24,6 +24,8 @@ const NOT_RUN: Readonly<Record<string, string>> = {
 const COMPLETED: Readonly<Record<string, string>> = {
   "agent revoke": "agent revoke spare",
   "alerts test": "alerts test none",
+  backup: "backup FILE",
+  explain: "explain web spare 22/tcp",
   "workload deregister": "workload deregister spare",
 };
 const SENTENCE = / (?:shows|with) .*/;

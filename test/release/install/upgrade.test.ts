@@ -63,6 +63,8 @@ describe.skipIf(missingPrerequisites().length > 0).each(FORMATS)(
       expect(await install()).toContain(`keeping ${RULES}`);
       expect(await show("TimeoutStartUSec", "ringwall-rules")).toBe("2min");
       await host.run(`grep -x RINGWALL_WORKLOAD=web-1 ${SETTINGS}; systemctl start ringwall-agent`);
+      await host.run(`grep -x RINGWALL_ALWAYS_ACCEPT= ${SETTINGS}
+        grep -x RINGWALL_CUT_ESTABLISHED=yes ${SETTINGS}`);
       expect(await host.run("cat /var/lib/ringwall/file")).toBe("kept\n");
       expect(await host.run("journalctl --sync; journalctl")).not.toContain("migrating");
     });

@@ -1,13 +1,17 @@
 // The new CLI's `doctor` names the traffic that an upgrade changes, while the previous release still runs.
-import { readFile, rm, writeFile } from "node:fs/promises";
+import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import { EXIT_CODES } from "@ringwall/cli";
 import { expect, it, onTestFinished } from "vitest";
-import { packagePath } from "../../../../scripts/workspace.ts";
 import { ANSWER_MS } from "../../../support/kernel/calls.ts";
 import { Lab } from "../../../support/lab/lab.ts";
 import { kernelSuite } from "../../../system/kernel/kernel-suite.ts";
-import { loadReleased, PREVIOUS_COMMIT, unpackRelease } from "./unpack-release.ts";
+import {
+  acceptEmptyLists,
+  loadReleased,
+  PREVIOUS_COMMIT,
+  unpackRelease,
+} from "./unpack-release.ts";
 
 const NO_PORTS = "entries: [{ protocol: tcp, ports: [] }]";
 const database = (rule) =>
@@ -21,13 +25,6 @@ const DOCUMENTS = [
   "{ kind: Ruleset, name: ssh, scope: ssh=bastion, rules: [{ peers: [role=bastion], ports: [22] }] }",
   "{ kind: Ruleset, name: web, scope: role=web, rules: [{ peers: [10.0.0.0/8], ports: [80] }], outbound: [{ peers: [role=db], entries: [{ protocol: tcp }] }] }",
 ].join("\n---\n");
-
-/** The archived releases keep `ports: []` in a stored file, but only earlier ones accepted it in a new file. */
-async function acceptEmptyLists(release) {
-  const source = packagePath(release, "policy/src/finding.ts");
-  const text = await readFile(source, "utf8");
-  await writeFile(source, text.replace('&& !written.has(finding.file ?? "")', ""));
-}
 
 kernelSuite("before an upgrade from 0.8.0", () => {
   it("doctor names the empty port lists and the hosts whose SSH or DNS changes", {

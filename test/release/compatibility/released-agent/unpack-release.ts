@@ -60,3 +60,10 @@ function installed(dependency: string): string {
   if (found === undefined) throw new Error(`the release needs ${dependency}; install it`);
   return found;
 }
+
+/** The archived releases keep `ports: []` in a stored file, but only earlier ones accepted it in a new file. */
+export async function acceptEmptyLists(release: string): Promise<void> {
+  const source = packagePath(release, "policy/src/finding.ts");
+  const text = await readFile(source, "utf8");
+  await writeFile(source, text.replace('&& !written.has(finding.file ?? "")', ""));
+}

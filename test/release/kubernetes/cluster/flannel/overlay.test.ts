@@ -164,14 +164,21 @@ describe("on an overlay", { timeout: 600_000 }, () => {
         const arriving = async (from, to) => {
           const before = await count();
           const pid = await agentProcess(away);
+          // An agent's guard would drop the packets, so the agent must be gone, and not be restarted.
           await onMachine(
             away,
-            `kill -STOP ${pid}; trap 'kill -CONT ${pid}' EXIT; nft delete table inet ringwall; ${send(from, to)}`,
+            `kubelet=$(cat /run/kubelet.pid); kill -STOP $kubelet; trap 'kill -CONT $kubelet' EXIT
+            kill -KILL ${pid}; while nft list tables | grep -q ringwall_guard; do sleep 0.1; done
+            nft delete table inet ringwall; ${send(from, to)}`,
           );
-          return (await count()) - before;
+          const arrived = (await count()) - before;
+          await retry(async () => {
+            expect(await agentProcess(away)).not.toBe(pid);
+            await onMachine(away, "nft list table inet ringwall");
+          });
+          return arrived;
         };
         expect(await arriving(4222, 8080)).toBeLessThan(100);
-        await retry(() => onMachine(away, "nft list table inet ringwall"));
         expect(await arriving(40_000, 4222)).toBeGreaterThanOrEqual(100);
         // The release must also arrive over a new connection.
         await onMachine(away, `kill ${await agentProcess(away)}`);

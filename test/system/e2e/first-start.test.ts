@@ -45,6 +45,7 @@ it("a download follows a redirect through HTTPS_PROXY, and verifies the server",
   expect(await download(port, {})).toMatch(
     /^can't be reached through the proxy \((UNABLE_TO|SELF_SIGNED)/,
   );
+  expect(await download(port, { HTTPS_PROXY: "socks5://127.0.0.1:1" })).toContain("http or https");
   expect(await download(await freePort(), {})).toBe(
     "can't be reached through the proxy (HTTP 502)",
   );

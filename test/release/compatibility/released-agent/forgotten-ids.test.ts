@@ -72,7 +72,7 @@ beforeAll(async () => {
   cleanup.defer(() => rm(root, { recursive: true, force: true }));
   const load = (file: string) => loadReleased(root, file);
   // All servers and clients of this process now use the old release's keys and permissions.
-  await load("test-server/src/test-keys.ts").testKeys();
+  const keys = await load("test-server/src/test-keys.ts").testKeys();
   const args = ["--checkpoint-ms", "1000", "--checkpoint-look-ms", "500"];
   const settings = { "version-keeper": { args } };
   plane = cleanup.use(await ControlPlane.start({ root, separate: DELIVERY_SERVICES, settings }));
@@ -99,6 +99,8 @@ beforeAll(async () => {
   await api(plane.bus).call("workload.deregister", { id: STRANDED }, { partition: PARTITION });
   await changeRules();
   await awaitCheckpoints(plane.bus, [PARTITION]);
+  await plane.spawn(["keys", "init", keys, "--url", plane.nats.url]);
+  await plane.spawn(["keys", "apply", keys]);
   await plane.stop();
   await injectTombstones(plane.bus, root, [PARTITION], DELETED_PODS);
   for (const service of DELIVERY_SERVICES) await plane.add(service);

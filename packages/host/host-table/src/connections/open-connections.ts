@@ -111,10 +111,11 @@ function needsNoRule({ tcpState, status }: ConntrackEntry): boolean {
   return isClosed || (status & CONNTRACK_STATUS.expected) !== 0;
 }
 
+/** The labels of a reversed entry describe a call from the callee, such as one that is addressed to this host. */
 function orient(entry: ConntrackEntry, isReversed: boolean): OpenConnection {
   const { protocol, original, reply, labels } = entry;
   return isReversed
-    ? { protocol, original: reply, reply: original, labels, entry, isReversed }
+    ? { protocol, original: reply, reply: original, labels: 0, entry, isReversed }
     : { protocol, original, reply, labels, entry, isReversed };
 }
 

@@ -148,7 +148,7 @@ kernelSuite("another program's flush", () => {
       await db.stopAgent();
       await writeFile(broken, "");
       db.startAgent({ args: ["--nft", nft] });
-      await lab.shows("get workloads db", new RegExp(`DEGRADED.*[^s] ${reason}: .*no memory`, "s"));
+      await lab.shows("get workloads db", new RegExp(`DEGRADED ${reason}: .*no memory`));
       expect(await outcomes(lab, "web", ["db", "vm"], ANSWER_MS)).toEqual(["open"]);
       await rm(broken);
       await lab.synced();

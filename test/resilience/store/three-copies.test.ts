@@ -25,7 +25,6 @@ const COMPLETED: Readonly<Record<string, string>> = {
   "agent revoke": "agent revoke spare",
   "alerts test": "alerts test none",
   backup: "backup FILE",
-  explain: "explain web spare 22/tcp",
   "workload deregister": "workload deregister spare",
 };
 const SENTENCE = / (?:shows|with) .*/;

@@ -13,7 +13,7 @@ it.runIf(CONTROLS_MACHINES)(
   async () => {
     const { web, api } = await readShop();
     // Both programs run until the cluster is removed, so that the host stays SYNCED for later tests.
-    await joinOutside("vm", api, ["--labels", "role=db"], []);
+    await joinOutside("vm", api, ["--labels", "role=db"], ["--backend", "nftables"]);
     await startOutside("database", [NODE, ...podProgram("server").slice(1)]);
     await retry(() => assertProbes(web, tcp(OUTSIDE_ADDRESSES, 5432, true)));
 

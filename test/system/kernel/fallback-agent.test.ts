@@ -29,7 +29,7 @@ kernelSuite("an upgraded agent's SSH and DNS", () => {
 
   beforeAll(async () => {
     release = await unpackRelease(PREVIOUS_COMMIT);
-    const ports = [22, 53, 80].map((port) => ({ protocol: "tcp", port }) as const);
+    const ports = [22, 53, 80, 6443].map((port) => ({ protocol: "tcp", port }) as const);
     lab = await Lab.start({ hosts: { resolver: {}, other: {} }, ports });
     await writeFile(lab.file("resolv.conf"), `nameserver ${lab.host("resolver").address()}\n`);
     await lab.addHost("db", { labels: "role=db" });
@@ -89,5 +89,21 @@ kernelSuite("an upgraded agent's SSH and DNS", () => {
     await lab.apply(ruleset(`rules: [${rules}]`), "--override=no bastion yet", "--wait");
     expect(await lab.probe("other", "db", 22)).toBe("silent");
     expect(await lab.probe("other", "db", 80, ANSWER_MS)).toBe("open");
+  });
+
+  it("the node baseline of 0.8.0 leaves the API server open, until its rule is renamed", async () => {
+    const baseline = (rule: string) =>
+      `{ kind: Ruleset, name: kubernetes-nodes, scope: role=db, rules: [{ name: ${rule}, peers: [role=db], ports: [6443] }] }`;
+    await db().stopAgent();
+    db().startAgent({ ...settings(), args: ["--fallback-ports", "ssh,tcp/6443"] });
+    await lab.shows("get workloads db --json", /"fallback": ?"tcp\/22,tcp\/6443"/);
+    expect(await lab.ringwall("apply - --wait", baseline("api-server"))).toContain(
+      "[fallback-open]",
+    );
+    expect(await lab.probe("other", "db", 6443, ANSWER_MS)).toBe("open");
+    const question = `explain ${lab.host("other").address()} db 6443/tcp`;
+    expect(await lab.json(question)).toMatchObject({ by: "fallback" });
+    await lab.ringwall("apply - --wait --override=renamed", baseline("api"));
+    expect(await lab.probe("other", "db", 6443)).toBe("silent");
   });
 });

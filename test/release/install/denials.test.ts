@@ -26,7 +26,7 @@ describe.skipIf(missingPrerequisites().length > 0)("a host that has upgraded fro
 
   const allow = (inbound: number[], outbound: number[], name = "ticks", scope = "role=web") => {
     const rules = (ports: number[]) =>
-      `[{ peers: [{ cidr: ${SERVER}/32 }], ports: [${ports.flatMap((port) => [port, `${port}/udp`])}] }]`;
+      `[{ peers: [{ cidr: ${SERVER}/32 }], ports: [${ports.flatMap((port) => [`${port}/tcp`, `${port}/udp`])}] }]`;
     const fields = `name: ${name}, scope: ${scope}, rules: ${rules(inbound)}, outbound: ${rules(outbound)}`;
     return server.run(`echo '{ kind: Ruleset, ${fields} }' | ringwall apply -f - --override flows`);
   };

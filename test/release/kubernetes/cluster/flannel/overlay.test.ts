@@ -3,7 +3,6 @@ import { join } from "node:path";
 import { beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { ROOT } from "../../../../support/plane/paths.ts";
 import {
-  agentOf,
   apply,
   kubectl,
   namespace,
@@ -28,16 +27,11 @@ const connects = (machine, address, port) =>
     () => false,
   );
 
-/** Returns the id of the agent's process, as the node sees it. */
+/** Returns the id of the agent's process, as the node sees it. A quarantined kubelet reports no restart. */
 async function agentProcess(node) {
-  const id = (await agentOf(node)).status.containerStatuses[0].containerID.replace(/.*\//, "");
-  return Number(
-    await onMachine(
-      node,
-      'cat "/run/containerd/io.containerd.runtime.v2.task/k8s.io/$1/init.pid"',
-      id,
-    ),
-  );
+  const script = `cd /run/containerd/io.containerd.runtime.v2.task/k8s.io
+    found=$(grep -l 'cri.container-name": *"agent"' */config.json) && cat "$(dirname "$found")/init.pid"`;
+  return Number(await onMachine(node, script));
 }
 
 describe("on an overlay", { timeout: 600_000 }, () => {

@@ -1,4 +1,5 @@
 // What a denial stops, on a host whose packaged agent has untouched settings.
+import { runTool } from "@ringwall/devenv";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { chained } from "../../support/vitest/chained.ts";
 import type { Machine } from "./machine.ts";
@@ -48,7 +49,7 @@ describe.skipIf(missingPrerequisites().length > 0)("a host that has upgraded fro
   async function ping(caller: Machine, address: string, port: number, name: string, prefix = "") {
     await caller.run(`systemd-run -u ${name} -p StandardOutput=truncate:/root/${name} ${prefix} \\
       bash -c 'exec 3<>/dev/udp/${address}/${port}
-        while sleep 0.1; do echo >&3 && read -t 1 -u 3 && echo ok || echo lost; done'`);
+        while sleep 0.1; do echo 2>/dev/null >&3 && read -t 1 -u 3 && echo ok || echo lost; done'`);
     await expectLast(caller, name, "ok");
   }
 
@@ -107,8 +108,10 @@ describe.skipIf(missingPrerequisites().length > 0)("a host that has upgraded fro
 
   it("ends those of a guest, in both directions", async () => {
     const inGuest = "nsenter --net=/run/netns/vm";
+    using network = host.nameNetwork();
+    await runTool("ip", ["netns", "exec", network.name, "sysctl", "net.ipv4.ip_forward=1"]);
     await host.run(`ip netns add vm; ip link add vm0 up type veth peer name eth0 netns vm
-      ip address add 10.41.0.1/24 dev vm0; echo 1 >/proc/sys/net/ipv4/ip_forward
+      ip address add 10.41.0.1/24 dev vm0
       ${inGuest} sh -ec 'ip link set eth0 up; ip address add ${GUEST}/24 dev eth0; ip route add default via 10.41.0.1'
       ${serve(inGuest)}
       systemd-run ${inGuest} systemd-socket-activate -a --inetd -l ${DENIED_PORT} /bin/echo hello

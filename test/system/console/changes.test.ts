@@ -166,7 +166,7 @@ describe.skipIf(NO_BROWSER !== "")("the Changes screen", () => {
       .poll(() => texts(".event-row .message"))
       .toEqual(
         expect.arrayContaining([
-          `revoked: ${targets("agent.revoke")}`,
+          ...targets("agent.revoke").map((id) => `revoked: ${id}`),
           `removed: ${targets("workload.deregister")}`,
           `admitted: ${targets("workload.admit")}`,
           `joined: ${targets("agent.join")}`,

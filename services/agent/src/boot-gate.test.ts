@@ -14,8 +14,8 @@ function read(...args: string[]) {
 }
 
 it("the boot gate is off by default, and always exempts the agent's namespace", () => {
-  expect(read("--pods", "auto")).toBeUndefined();
-  const settings = read("--pods", "auto", "--boot-gate", "yes", "--exempt-namespaces", "dns");
+  expect(read("--pods", "nri")).toBeUndefined();
+  const settings = read("--pods", "nri", "--boot-gate", "yes", "--exempt-namespaces", "dns");
   expect(settings?.exemptNamespaces).toEqual(["dns", "security"]);
 });
 

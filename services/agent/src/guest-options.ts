@@ -1,3 +1,4 @@
+import { existsSync } from "node:fs";
 import { parseAnySource, parsePrefixes, parseRoutedPool } from "@ringwall/agent";
 import { AgentError } from "@ringwall/basics";
 import type { AgentOptions } from "./options.ts";
@@ -12,7 +13,7 @@ export interface GuestOptions {
     /** Only the containers of admitted projects, which a guests file can have beside it too. */
     | { readonly kind: "containers" }
     | { readonly kind: "registry" }
-    | { readonly kind: "nri"; readonly socket: string; readonly mayFallBack: boolean };
+    | { readonly kind: "nri"; readonly socket: string };
   readonly networks: readonly string[];
   readonly exemptNamespaces: ReadonlySet<string>;
   readonly alwaysCloses: boolean;
@@ -56,16 +57,21 @@ export function readGuestOptions(values: AgentOptions): GuestOptions | undefined
   if (malformed !== undefined) {
     throw invalid(`--exempt-namespaces: "${malformed}" is not the name of a namespace`);
   }
+  const networks = parsePrefixes(values.guestNetworks);
+  const anySource = parseAnySource(values.anySource, pods !== "off");
+  if (pods === "auto" && !existsSync(nriSocket)) {
+    throw invalid(
+      `--pods auto found no NRI socket at ${nriSocket}: turn NRI on in the container runtime, or set --pods registry, with which new pods start open`,
+    );
+  }
   const podSource: GuestOptions["source"] =
-    pods === "registry"
-      ? { kind: "registry" }
-      : { kind: "nri", socket: nriSocket, mayFallBack: pods === "auto" };
+    pods === "registry" ? { kind: "registry" } : { kind: "nri", socket: nriSocket };
   return {
     source: guests === "" ? podSource : { kind: "file", path: guests, stateDir: values.stateDir },
-    networks: parsePrefixes(values.guestNetworks),
+    networks,
     exemptNamespaces: new Set(namespaces),
     alwaysCloses: values.closeUnknown === "always",
-    anySource: parseAnySource(values.anySource, pods !== "off"),
+    anySource,
     routedPool,
   };
 }

@@ -3,6 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { create } from "@bufbuild/protobuf";
 import type { TableEnforcerOptions } from "@ringwall/agent";
+import { idleSurvey } from "@ringwall/agent/testing";
 import { AgentError } from "@ringwall/basics";
 import { serviceOptions } from "@ringwall/bus";
 import { bodyDigest, canonical } from "@ringwall/rendered";
@@ -35,7 +36,7 @@ let guests: Guests;
 let started: Guests[];
 let beforeInstall: () => Promise<void>;
 let learningBridges: string[];
-let linkGaps: Awaited<ReturnType<NonNullable<TableEnforcerOptions["backend"]["findGaps"]>>>;
+let linkGaps: Map<string, { kind: GuestGapKind; detail: string }>;
 let found: TableEnforcerOptions["found"];
 /** The addresses and networks that the boot rules close. */
 let closedAtBoot: string[];
@@ -79,10 +80,10 @@ async function start(...args: string[]): Promise<void> {
     },
     current: async () => undefined,
     findBypass: async () => "",
-    findGaps: async () => linkGaps,
-    get learningBridges() {
-      return learningBridges;
-    },
+    survey: Object.assign(idleSurvey(), {
+      findGaps: async () => linkGaps,
+      learningBridges,
+    }),
     repairDrift: async () => ({ repaired: 0, detail: "" }),
     remove: async () => {},
   };
@@ -267,29 +268,23 @@ describe("pods from NRI", () => {
     expect(guests.enforcer.isRunning("ringwall_a")).toBe(true);
   });
 
-  it("uses the registry with --pods auto until the runtime offers NRI", async () => {
-    await start("--pods", "auto");
+  it("refuses --pods auto without NRI, and takes the registry only when told to", async () => {
+    expect(() => read("--pods", "auto")).toThrow(/no NRI socket at .* or set --pods registry/);
+    await start("--pods", "registry");
     await push(["shop_a"]);
     expect([guests.source, installed()]).toEqual(["registry", { "10.9.9.9": "shop_a" }]);
     const facts = {};
-    const announced: object[] = [];
-    guests.addFactsTo(facts, () => announced.push({ ...facts }));
+    guests.addFactsTo(facts, () => undefined);
     // The pushed address is outside the node's pod CIDR.
     expect(facts).toEqual({ guests: "registry", guest_networks: "unused" });
-    runtime.parts = [{ pods: [sandbox("a", 2)] }];
-    await runtime.start();
-    await handshakes(1);
-    await guests.enforcer.settled();
-    expect(installed()).toEqual({ "10.244.1.2": "shop_a" });
-    expect(announced).toEqual([{ guests: "nri" }]);
   });
 
   it("reports long lists of exemptions and bridges in facts that a gateway keeps", async () => {
     const names = Array.from({ length: 60 }, (_, index) => `net_router-${index}`);
-    await start("--pods", "auto", "--any-source", names.join());
+    await start("--pods", "registry", "--any-source", names.join());
     const facts = {};
     guests.addFactsTo(facts, () => undefined);
-    learningBridges = names;
+    learningBridges.push(...names);
     await push(["shop_a"]);
     const shortened = `${names.join().slice(0, 57)}...`;
     expect(facts).toMatchObject({ any_source: shortened, learning_bridges: shortened });
@@ -302,14 +297,12 @@ describe("pods from NRI", () => {
     expect(guests.view().problem).toMatch(/^cannot reach the container runtime at .* \(ENOENT\)$/);
   });
 
-  it.each([
-    ["auto", "registry", /^$/],
-    ["nri", "nri", /does not report pod addresses/],
-  ])("notices a runtime that reports no addresses, with --pods %s", async (pods, source, text) => {
+  it.each(["auto", "nri"])("stays closed with --pods %s if NRI has no addresses", async (pods) => {
     runtime.parts = [{ pods: [sandbox("a", 2, { ips: [] })] }];
     await connect(pods);
     await push(["shop_a"]);
-    expect(guests.view()).toMatchObject({ source, problem: expect.stringMatching(text) });
+    const problem = expect.stringMatching(/does not report pod addresses/);
+    expect(guests.view()).toMatchObject({ problem, closedNetworks: ["10.244.1.0/24"] });
   });
 });
 
@@ -344,20 +337,20 @@ describe("a node", () => {
     ["auto", false],
     ["always", true],
   ])("without NRI and with --close-unknown %s protects new pods: %s", async (mode, expected) => {
-    await start("--pods", "auto", "--close-unknown", mode);
+    await start("--pods", "registry", "--close-unknown", mode);
     await push([]);
     expect(isProtected()).toBe(expected);
   });
 
-  it.each([
-    ["nri", ["10.244.1.0/24"]],
-    ["auto", []],
-  ])("with --pods %s closes %j at boot, and no pod's address", async (pods, closed) => {
-    runtime.parts = [{ pods: [sandbox("web", 2)] }];
-    await connect(pods);
-    await push(["shop_web"]);
-    expect(closedAtBoot).toEqual(closed);
-  });
+  it.each(["auto", "nri"])(
+    "with --pods %s closes its networks at boot, and no pod's address",
+    async (pods) => {
+      runtime.parts = [{ pods: [sandbox("web", 2)] }];
+      await connect(pods);
+      await push(["shop_web"]);
+      expect(closedAtBoot).toEqual(["10.244.1.0/24"]);
+    },
+  );
 
   it("reports a sandbox's addresses with its UID, and withdraws them when it stops", async () => {
     runtime.parts = [{ pods: [sandbox("web", 2)] }];
@@ -387,7 +380,8 @@ describe("guests from a file", () => {
     await push(["db", "web", "left-earlier"], "");
     const reports: string[] = [];
     guests.reportTo((guest, { addresses }) => reports.push(`${guest}=${addresses}`));
-    expect(reports.splice(0)).toEqual(["db=10.0.0.2", "web=10.0.0.3", "left-earlier="]);
+    await expect.poll(() => reports).toEqual(["left-earlier=", "db=10.0.0.2", "web=10.0.0.3"]);
+    reports.length = 0;
 
     await writeFile(path, "db: 10.0.0.x\n");
     await problem(`${path}: db: "10.0.0.x" is not an IP address`);
@@ -402,7 +396,7 @@ describe("guests from a file", () => {
       (now) => now === "",
     );
     expect(installed()).toEqual({ "10.0.0.3": "db" });
-    expect([...new Set(reports)]).toEqual(["db=10.0.0.3", "web="]);
+    expect(new Set(reports)).toEqual(new Set(["db=10.0.0.3", "web="]));
   });
 
   /** Starts a process with a valid file, and then one with a typing error in it. */

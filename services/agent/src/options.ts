@@ -74,11 +74,11 @@ export const AGENT_OPTIONS = ownOptions("RINGWALL_", {
     ["yes", "no"],
     "yes: add domain names to outbound flows even if no rule has a domain",
   ),
-  guests: text("", "file that lists this host's containers and VMs with their addresses"),
+  guests: text("", "file that lists this host's VMs with their addresses"),
   pods: choice(
     "off",
     ["off", "auto", "nri", "registry"],
-    "enforce this node's pods, with addresses from: nri, registry, auto (NRI if available)",
+    "enforce this node's pods, with addresses from: nri, auto (NRI, or exit if it is off), registry (new pods start open)",
   ),
   nriSocket: text(NRI_SOCKET, "the container runtime's NRI socket"),
   exemptNamespaces: text(

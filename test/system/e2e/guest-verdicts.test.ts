@@ -1,5 +1,6 @@
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
+import { idleSurvey } from "@ringwall/agent/testing";
 import { AGENT_KEY } from "@ringwall/testkit";
 import { GuestGapKind } from "@ringwall/wire";
 import { afterAll, beforeAll, expect, it } from "vitest";
@@ -68,7 +69,8 @@ beforeAll(async () => {
     host.setAddress(`10.0.0.${at + 1}`);
   }
   const masquerade = { kind: GuestGapKind.MASQUERADED, detail: "it is masqueraded" };
-  Object.assign(one.guests.backend, { findMasquerades: async () => new Map([[WEB, masquerade]]) });
+  const findMasquerades = async () => new Map([[WEB, masquerade]]);
+  Object.assign(one.guests.backend, { survey: { ...idleSurvey(), findMasquerades } });
   for (const [id, host, address] of [
     ["web", one, WEB],
     ["vm", one, VM],

@@ -109,9 +109,9 @@ kernelSuite("bridge ports that are bound to their guests", () => {
   }
   const expectBound = async () =>
     expect(await arriving({ ...FORGED, ...HONEST })).toEqual(Object.keys(HONEST));
-  const drops = async () => (await backend.findDrops()).map(sourceDropsView);
+  const drops = async () => (await backend.survey.findDrops()).map(sourceDropsView);
   const gaps = async () =>
-    [...(await backend.findGaps())].map(([address, { detail }]) => `${address}: ${detail}`);
+    [...(await backend.survey.findGaps())].map(([address, { detail }]) => `${address}: ${detail}`);
 
   /** Gives a guest a new port, as a restart does. */
   async function restart(name: "bridged1" | "bridged2") {
@@ -229,7 +229,7 @@ kernelSuite("bridge ports that are bound to their guests", () => {
       expect(await portAfterForgery()).toBe("bridged1");
       await backend.repairDrift();
       expect(await portAfterForgery()).toBe("bridged2");
-      expect(backend.learningBridges).toEqual([]);
+      expect(backend.survey.learningBridges).toEqual([]);
     });
 
     it("are reported if the kernel refuses to stop them", async () => {
@@ -244,7 +244,7 @@ kernelSuite("bridge ports that are bound to their guests", () => {
       backend = lab.backend();
       backend.followFleet(FLEET);
       await install();
-      expect(backend.learningBridges).toEqual(["cni0"]);
+      expect(backend.survey.learningBridges).toEqual(["cni0"]);
       await expectBound();
     });
   });

@@ -129,7 +129,8 @@ kernelSuite("the tables of a host with containers", () => {
     expect([...(await backend.install(table))]).toEqual([]);
   }
 
-  const gapKinds = async () => [...(await backend.findGaps()).values()].map(({ kind }) => kind);
+  const gapKinds = async () =>
+    [...(await backend.survey.findGaps()).values()].map(({ kind }) => kind);
 
   beforeAll(async () => {
     lab = await Netlab.open("ct");
@@ -164,12 +165,13 @@ kernelSuite("the tables of a host with containers", () => {
     await expectCalls(
       [
         [friend, `${HOST}:8080`],
-        [host, `${HOST6}:8080`],
-        [host, "127.0.0.1:8080"],
+        [host, OTHER],
       ],
       [...proxied, [stranger, `${HOST}:8080`]],
     );
-    expect(await gapKinds()).toEqual([]);
+    const asUser = "setpriv --reuid 65534 busybox wget -Y off -qO-";
+    expect(await host.sh(`${asUser} http://${WEB}/`)).toContain("served");
+    expect(await gapKinds()).toEqual([GuestGapKind.PROXIED]);
   });
 
   it("needs the host's rule too for a guest from a file", async () => {
@@ -377,7 +379,7 @@ kernelSuite("the tables of a host with containers", () => {
     );
     await install(fromEngine());
     await expectClosed();
-    await backend.persist(bootTableOf(fromEngine(), true), true);
+    await backend.persist(bootTableOf(fromEngine()), true);
     await host.sh(`nft delete table inet ringwall_guests; nft delete table bridge ringwall_ports
       for file in ${host.directory}/state/boot-guest*.nft; do nft -f $file; done`);
     await expectClosed();
@@ -418,27 +420,16 @@ kernelSuite("the tables of a host with containers", () => {
     expect((await backend.repairDrift()).detail).toBe("");
   });
 
-  it("notices a new port of a guest from a file without waiting for the next check", async () => {
+  it("keeps a guest from a file closed at a new port, also after a flush and without any state", async () => {
     await install(fromFile());
-    let isDue = false;
-    onTestFinished(
-      backend.watch(() => {
-        isDue = true;
-      }),
-    );
     await docker.sh("docker rm -f web");
     await start("web", `--network shop --ip ${WEB} -p 8082:80`);
-    await eventually("the backend asks for a check", () => isDue, Boolean, ANSWER_MS);
     await backend.repairDrift();
     await expectCalls([[friend, `${HOST}:8082`]], [[stranger, `${HOST6}:8082`]]);
-  });
 
-  it("remembers the ports after a flush and a restart, and reports a gap without that memory", async () => {
     await host.nft("flush ruleset");
     await expectCalls([[stranger, `${HOST}:8082`]]);
-    await backend.repairDrift();
-    expect(await gapKinds()).toEqual([]);
-    restartAgent();
+    restartAgent("lost");
     await install(fromFile());
     await expectCalls(
       [],
@@ -447,8 +438,5 @@ kernelSuite("the tables of a host with containers", () => {
         [stranger, `${HOST6}:8082`],
       ],
     );
-    restartAgent("lost");
-    await install(fromFile());
-    expect(await gapKinds()).toEqual([GuestGapKind.PROXIED]);
   });
 });

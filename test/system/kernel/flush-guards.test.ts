@@ -217,7 +217,7 @@ kernelSuite("the flush guards", () => {
     expect(await lab.unexpected(spared, denied)).toEqual([]);
     await backend.repairDrift();
     expect(await lab.unexpected([...spared, ...on(80)], denied)).toEqual([]);
-    expect((await backend.findMasquerades()).size).toBe(0);
+    expect((await backend.survey.findMasquerades()).size).toBe(0);
 
     await enforce({ routed1: BOTH_WAYS, bridged2: "open" }, true);
     await flush();

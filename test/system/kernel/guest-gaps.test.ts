@@ -77,7 +77,10 @@ kernelSuite("the gaps of guests", () => {
 
   const masquerades = async (backend: NftablesGuestBackend) =>
     Object.fromEntries(
-      [...(await backend.findMasquerades())].map(([address, { exempt }]) => [address, exempt]),
+      [...(await backend.survey.findMasquerades())].map(([address, { exempt }]) => [
+        address,
+        exempt,
+      ]),
     );
 
   /** The far host resets a connection from the guest's own address. */
@@ -125,7 +128,7 @@ kernelSuite("the gaps of guests", () => {
       }
       const backend = await bind([GUEST, "10.71.0.11"], { rules: "closed" });
       expect(await a.peer.try({ ...SQL, address: "10.71.0.11" }, 10_000)).toBe("open");
-      expect([...(await backend.findGaps())]).toMatchObject([["10.71.0.11", { kind }]]);
+      expect([...(await backend.survey.findGaps())]).toMatchObject([["10.71.0.11", { kind }]]);
     });
   }
 
@@ -136,7 +139,7 @@ kernelSuite("the gaps of guests", () => {
       await host.sh("ip link set busy nomaster");
       onTestFinished(async () => void (await host.sh("ip link set busy master docker0")));
       const localities = async () => [
-        ...(await backend.findLocalities(["172.17.0.2", GUEST, "172.30.0.2"])).values(),
+        ...(await backend.survey.findLocalities(["172.17.0.2", GUEST, "172.30.0.2"])).values(),
       ];
       const own = "POSTROUTING -s 172.17.0.0/16";
       await host.sh(`${program} -t nat -A ${own} ! -o docker0 -j MASQUERADE

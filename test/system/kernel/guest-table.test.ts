@@ -248,7 +248,7 @@ kernelSuite("the table of guests", () => {
   }, async () => {
     await install(everyGuest(ISOLATED));
     const gaps = async () =>
-      [...(await backend.findGaps()).values()].map(({ detail }) => detail).join();
+      [...(await backend.survey.findGaps()).values()].map(({ detail }) => detail).join();
     expect(await gaps()).toBe("");
     const setFiltering = (value: number) =>
       lab.sh("node", `echo ${value} | tee /proc/sys/net/bridge/bridge-nf-call-ip*tables`);

@@ -34,7 +34,10 @@ kernelSuite("checks that reuse listings", () => {
   /** Does what the enforcer's check does, and returns all that it has found as one text. */
   async function check(): Promise<string> {
     await backend.repairDrift();
-    const gaps = [...(await backend.findGaps()), ...(await backend.findMasquerades())];
+    const gaps = [
+      ...(await backend.survey.findGaps()),
+      ...(await backend.survey.findMasquerades()),
+    ];
     const table = await lab.nft("node", `list table ${GUEST_TABLE}`);
     return [table, ...gaps.map(([address, { kind }]) => gap(address, kind))].join("\n");
   }

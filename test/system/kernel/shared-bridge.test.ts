@@ -45,7 +45,7 @@ kernelSuite("a guest on a shared bridge", () => {
     expect(await backend.install(singleStackTable(guests, family))).toEqual(new Map());
   const check = async (passing: readonly Probe[], dropped: readonly Probe[] = []) =>
     expect(await lab.unexpected(passing, dropped)).toEqual([]);
-  const gaps = async () => [...(await backend.findGaps()).values()][0]?.detail ?? "";
+  const gaps = async () => [...(await backend.survey.findGaps()).values()][0]?.detail ?? "";
 
   const pair = (name: Machine, from: Machine) => [
     `169.254.0.${MACHINES[name][0]}`,

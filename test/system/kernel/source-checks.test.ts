@@ -16,7 +16,7 @@ kernelSuite("source checks", () => {
   const check = async (passing, dropped = []) =>
     expect(await lab.unexpected(passing, dropped)).toEqual([]);
   const dropsOf = async (backend) =>
-    (await backend.findDrops())
+    (await backend.survey.findDrops())
       .map(sourceDropsView)
       .map(({ workload, kind, link }) => `${workload} ${kind} ${link}`);
 
@@ -189,7 +189,7 @@ kernelSuite("source checks", () => {
       await backend.install(tableOf(GUESTS));
       await check(honest);
       expect(await dropsOf(backend)).toEqual([]);
-      expect(await backend.findGaps()).toEqual(new Map());
+      expect(await backend.survey.findGaps()).toEqual(new Map());
       await check(
         [],
         [

@@ -10,8 +10,8 @@ kernelSuite("a guest's neighbour on a private bridge", () => {
     const backend = lab.backend();
     const neighbours = async (...args: Parameters<typeof tableOf>) => {
       await backend.install(tableOf(...args));
-      await backend.findGaps();
-      return backend.unlistedNeighbours;
+      await backend.survey.findGaps();
+      return backend.survey.unlistedNeighbours;
     };
     const alone = { bridged1: enforced([]) };
     expect(await neighbours(alone, false)).toEqual([`${ADDRESSES.bridged2[0]} on cni0`]);

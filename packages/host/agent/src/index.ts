@@ -24,7 +24,6 @@ export {
   MemoryGuestBackend,
   NftablesGuestBackend,
   parseAnySource,
-  parseListeners,
   parseRoutedPool,
 } from "@ringwall/guest-tables";
 export type {
@@ -129,7 +128,7 @@ export { HostExemptions } from "./exemptions/host-exemptions.ts";
 export { type FleetWorkload, parseFleetFile } from "./fleet-file.ts";
 export { type ContainerPlan, type LocalGuest, NRI_SOCKET } from "./guests/bindings.ts";
 export { TableEnforcer } from "./guests/enforcer.ts";
-export type { TableEnforcerOptions } from "./guests/enforcer-options.ts";
+export type { GuestKind, TableEnforcerOptions } from "./guests/enforcer-options.ts";
 export type { GuestProgress } from "./guests/guest-binder.ts";
 export type { GuestState } from "./guests/guest-record.ts";
 export { parseGuestsFile } from "./guests/guests-file.ts";

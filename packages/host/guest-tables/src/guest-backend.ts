@@ -1,10 +1,9 @@
 import type { DeferredOperation, DriftReport } from "@ringwall/host-table";
 import type { DriftFindings } from "@ringwall/nftables";
 import { type TableListener, toNftComment } from "@ringwall/nftables";
-import type { BodyDigest, ContainerNetwork, PublishedPort, SourceDrops } from "@ringwall/wire";
-import type { AddressGaps } from "./gaps/address-gap.ts";
-import type { Locality } from "./gaps/local-addresses.ts";
+import type { BodyDigest, ContainerNetwork, PublishedPort } from "@ringwall/wire";
 import type { GuestBody } from "./guest-body.ts";
+import type { GuestSurvey } from "./guest-survey.ts";
 import type { FleetAddresses } from "./sources/fleet-addresses.ts";
 
 /** What applies to one address of a guest. */
@@ -63,10 +62,12 @@ export function holderOf({ workload, instance }: Omit<GuestBinding, "rules">): s
 }
 
 /**
- * Enforces the policies of a host's guests. Calls must not overlap. A host failure rejects with
+ * Writes the tables that enforce the policies of a host's guests. Calls must not overlap. A host failure rejects with
  * AgentError `backend-unavailable`.
  */
 export interface GuestBackend {
+  /** Absent if the backend has no real host. */
+  readonly survey?: GuestSurvey;
   /** The work that can be left after any call. The list never changes. */
   readonly deferred?: readonly DeferredOperation[];
   /**
@@ -86,26 +87,10 @@ export interface GuestBackend {
   current(): Promise<FoundTable | undefined>;
   /** Says why packets of any guest may skip the rules, from what it already knows. Empty if there is no such reason. */
   findBypass(): Promise<string>;
-  /** Returns the bound addresses whose links let packets skip the rules. */
-  findGaps?(): Promise<AddressGaps>;
-  /** Returns the bound addresses that the host may masquerade. It may overlap other calls, and never rejects. */
-  findMasquerades?(): Promise<AddressGaps>;
-  /** Says for each address, bound or not, whether other machines see it. It may overlap other calls, and never rejects. */
-  findLocalities?(addresses: readonly string[]): Promise<ReadonlyMap<string, Locality>>;
-  /** Returns those of `networks` of which the host routes a part to another machine. Never rejects. */
-  findForeignNetworks?(networks: readonly string[]): Promise<readonly string[]>;
   /** Takes the addresses of the other workloads, for the next install. */
   followFleet?(addresses: FleetAddresses): void;
   /** True if the source checks need those addresses. */
   readonly wantsFleetAddresses?: boolean;
-  /** The bridges with bound ports that still learn MAC addresses from link-local frames. */
-  readonly learningBridges?: readonly string[];
-  /** The open containers and VMs that share a private bridge with a listed guest, as of `findGaps`. */
-  readonly unlistedNeighbours?: readonly string[];
-  /** Those of `EngineLayout.closedBridges` that stay open, because other machines are behind them. */
-  readonly unclosedBridges?: readonly string[];
-  /** Returns what the source checks have dropped lately. */
-  findDrops?(): Promise<readonly SourceDrops[]>;
   /** Lets routes take over ClusterIPs for this long from now; 0 ends that. Never rejects. */
   extendClusterLease?(durationMs: number): Promise<void>;
   /** Why some calls of guests do not follow their routes, from what it already knows. */

@@ -1,6 +1,5 @@
 export { bootTableOf } from "./boot/boot-table.ts";
 export { type AddressGaps, toGuestGaps } from "./gaps/address-gap.ts";
-export { parseListeners } from "./gaps/docker-survey.ts";
 export type { Locality } from "./gaps/local-addresses.ts";
 export {
   type EngineLayout,
@@ -16,6 +15,7 @@ export {
   createStandIn,
   type GuestBody,
 } from "./guest-body.ts";
+export type { GuestSurvey } from "./guest-survey.ts";
 export { parseAnySource } from "./sources/any-source.ts";
 export { changeFleetAddresses, type FleetAddresses } from "./sources/fleet-addresses.ts";
 export { bodiesOf, isClosed, isEnforcing } from "./table/compile-table.ts";

@@ -104,7 +104,7 @@ export class NriPlugin {
       this.#lostAtMs = performance.now();
       log("warn", "lost the connection to the container runtime; reconnecting", { reason });
     }
-    if (enforcer.source === "local" && performance.now() - this.#lostAtMs >= OUTAGE_MS) {
+    if (performance.now() - this.#lostAtMs >= OUTAGE_MS) {
       enforcer.setSourceProblem(`cannot reach the container runtime at ${socket} (${reason})`);
     }
     this.#timer = setTimeout(() => this.#connect(), this.#backoff.nextMs());

@@ -16,8 +16,6 @@ export interface SandboxBinderOptions {
   readonly enforcer: TableEnforcer;
   /** Pods of these namespaces are open until their policy arrives. */
   readonly exemptNamespaces: ReadonlySet<string>;
-  /** If true, the registry's addresses are used when the runtime reports none. */
-  readonly mayFallBack: boolean;
   readonly log: AgentLog;
 }
 
@@ -122,14 +120,8 @@ export class SandboxBinder {
    * and https://github.com/cri-o/cri-o/pull/8731.
    */
   #noteMissingAddresses(): void {
-    const { enforcer, mayFallBack, log } = this.#options;
     this.#reportsAddresses = false;
-    if (mayFallBack) {
-      log("warn", `${NO_ADDRESSES}; using the registry's`, {});
-      enforcer.useRegistry();
-    } else {
-      enforcer.setSourceProblem(`${NO_ADDRESSES}; upgrade it, or set --pods registry`);
-    }
+    this.#options.enforcer.setSourceProblem(`${NO_ADDRESSES}; upgrade it, or set --pods registry`);
   }
 
   /** Returns the guest's progress once `isDone` accepts it, the guest is gone, or the time is up. */

@@ -369,7 +369,7 @@ kernelSuite("the bridges of a container engine", () => {
         ["unlisted", "10.88.1.10", FRIEND, "friend"],
       ],
     );
-    expect((await backend.findDrops()).length).toBeGreaterThan(0);
+    expect((await backend.survey.findDrops()).length).toBeGreaterThan(0);
     // It gets a new port while no agent runs.
     await sh("listed", "ip link delete eth0");
     await attach("listed", 2, 10);
@@ -427,8 +427,8 @@ kernelSuite("the bridges of a container engine", () => {
       );
     await install(table);
     await expectOpen();
-    expect(backend.unclosedBridges).toEqual(["lan0"]);
-    await backend.persist(bootTableOf(table, true, backend.unclosedBridges), true);
+    expect(backend.survey.unclosedBridges).toEqual(["lan0"]);
+    await backend.persist(bootTableOf(table, backend.survey.unclosedBridges), true);
     await sh(
       "hv",
       `nft delete table inet ringwall_guests; nft delete table bridge ringwall_ports

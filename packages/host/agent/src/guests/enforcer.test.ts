@@ -1,3 +1,4 @@
+import { setImmediate } from "node:timers/promises";
 import { create } from "@bufbuild/protobuf";
 import { type GuestBody, holderOf } from "@ringwall/guest-tables";
 import { bodyDigest, canonical } from "@ringwall/rendered";
@@ -85,7 +86,7 @@ describe("binding running guests", () => {
   it("installs and checks policies while a search for masquerading hangs", async () => {
     const { backend, enforcer, rules } = setUp();
     const findMasquerades = vi.fn(() => new Promise<never>(() => undefined));
-    Object.assign(backend, { findMasquerades });
+    Object.assign(backend.survey, { findMasquerades });
     enforcer.replace([pod("a", 2)]);
     await enforcer.apply(pushed(guest("a", "visible")));
     await enforcer.check();
@@ -362,6 +363,7 @@ describe("installs", () => {
     const { backend, enforcer } = setUp();
     enforcer.replace([]);
     await enforcer.apply(pushed(guest("a", "web")));
+    await setImmediate();
     const gate = Promise.withResolvers<void>();
     backend.gate = gate.promise;
     for (let host = 2; host < 112; host += 1) enforcer.add(pod(`p${host}`, host));

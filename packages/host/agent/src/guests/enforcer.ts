@@ -77,10 +77,11 @@ export class TableEnforcer implements GuestEnforcer {
 
   constructor(options: TableEnforcerOptions) {
     this.#options = options;
-    this.#foreign = new ForeignNetworks(options.backend);
+    this.#foreign = new ForeignNetworks(options.backend.survey);
     this.#gaps = new GuestGapMonitor({ ...options, changed: () => this.#publishLater() });
     this.#source = options.source === "local" ? localSource(undefined) : { kind: "registry" };
-    const { clock, found, followsDecision } = options;
+    const { clock, found, kind, source, alwaysCloses } = options;
+    const followsDecision = kind === "pods" && source === "local" && !alwaysCloses;
     const changed = () => this.#reviewOpenPods();
     this.#openPods = followsDecision ? new OpenPods({ clock, found, changed }) : undefined;
     this.#nodeRoutes = new NodeRoutes({ clock, changed: () => this.#rebuild() });
@@ -204,11 +205,6 @@ export class TableEnforcer implements GuestEnforcer {
   delete(key: string): void {
     const running = this.#running;
     if (running?.has(key)) this.replace([...running.values()].filter((each) => each.key !== key));
-  }
-
-  /** Returns to the addresses in the registry. */
-  useRegistry(): void {
-    if (this.#source.kind !== "registry") this.#setSource({ kind: "registry" });
   }
 
   /** Reports why the local source is out of date, or with an empty text, that it works. */
@@ -387,16 +383,13 @@ export class TableEnforcer implements GuestEnforcer {
 
   /** Stores the boot rules. A table that lacks the running guests must not replace those on disk. */
   async #persist(verifies: boolean): Promise<void> {
-    const { backend, bootsOpenNetworks } = this.#options;
+    const { backend } = this.#options;
     const installed = this.#binder.installed;
     if (installed === undefined || backend.persist === undefined) return;
     const { source, table } = installed;
     if (this.#wait.reason(source, this.#list, true) !== "") return;
     try {
-      await backend.persist(
-        bootTableOf(table, !bootsOpenNetworks, backend.unclosedBridges),
-        verifies,
-      );
+      await backend.persist(bootTableOf(table, backend.survey?.unclosedBridges), verifies);
       this.#bootError = undefined;
     } catch (thrown) {
       const { message } = AgentError.from(thrown, "store-unwritable");
@@ -431,7 +424,8 @@ export class TableEnforcer implements GuestEnforcer {
     this.#retries?.review();
     if (this.#list === undefined) return;
     const unbound = this.#binder.installed?.unbound ?? [...this.#list.guests.keys()].sort();
-    const isListed = this.#options.listsStopped && this.#waitingReason() === "";
+    // The source of VMs and containers lists stopped ones too, so a missing one is reported.
+    const isListed = (this.#options.kind ?? "pods") !== "pods" && this.#waitingReason() === "";
     const unlisted = isListed ? (this.#binder.installed?.unlisted ?? NONE) : NONE;
     const lost = describeLostRunning(this.#list, this.#source);
     const problem = [lost, this.outdatedReason, this.#bootError].filter(Boolean).join("; ");

@@ -1,4 +1,4 @@
-import type { GuestBackend } from "@ringwall/guest-tables";
+import type { GuestSurvey } from "@ringwall/guest-tables";
 import type { GuestList } from "./guest.ts";
 
 /**
@@ -6,12 +6,12 @@ import type { GuestList } from "./guest.ts";
  * CIDR, and can give one block of it to this node and the next block to another.
  */
 export class ForeignNetworks {
-  readonly #backend: GuestBackend;
+  readonly #survey: GuestSurvey | undefined;
   #checked: readonly string[] = [];
   #foreign: readonly string[] = [];
 
-  constructor(backend: GuestBackend) {
-    this.#backend = backend;
+  constructor(survey: GuestSurvey | undefined) {
+    this.#survey = survey;
   }
 
   /** Checks the networks of `list`, unless they were checked last. */
@@ -24,7 +24,7 @@ export class ForeignNetworks {
   /** Checks the same networks again. Returns true if the result has changed. */
   async refresh(): Promise<boolean> {
     const before = this.#foreign;
-    this.#foreign = (await this.#backend.findForeignNetworks?.(this.#checked)) ?? [];
+    this.#foreign = (await this.#survey?.findForeignNetworks(this.#checked)) ?? [];
     return before.join() !== this.#foreign.join();
   }
 

@@ -67,7 +67,7 @@ export class GuestGapMonitor {
     void this.#searchNat();
     try {
       this.#bypass = await backend.findBypass();
-      if (backend.findGaps) this.#links = await backend.findGaps();
+      if (backend.survey) this.#links = await backend.survey.findGaps();
       this.#searchError = undefined;
     } catch (thrown) {
       this.#searchError = messageOf(thrown);
@@ -77,7 +77,7 @@ export class GuestGapMonitor {
 
   /** Reads what the source checks have dropped. If that fails, the last counts stay. */
   async countDrops(): Promise<void> {
-    const found = await this.#deps.backend.findDrops?.().catch(() => undefined);
+    const found = await this.#deps.backend.survey?.findDrops().catch(() => undefined);
     if (found !== undefined) this.#drops.update(found);
   }
 
@@ -91,7 +91,7 @@ export class GuestGapMonitor {
     const problem = outdated || this.#searchError || this.#bypass;
     const { entries: drops } = this.#drops;
     const { wantsFleetAddresses } = this.#deps.backend;
-    const learningBridges = this.#deps.backend.learningBridges?.join() ?? "";
+    const learningBridges = this.#deps.backend.survey?.learningBridges.join() ?? "";
     const found = [this.#bindings, this.#links, this.#masquerades, drops, wantsFleetAddresses];
     const inputs = [unbound, unlisted, problem, learningBridges, containers, ...found];
     if (!this.#reported?.inputs.every((input, at) => input === inputs[at])) {
@@ -129,11 +129,11 @@ export class GuestGapMonitor {
   /** Runs in the background, because another program's large ruleset must not delay a policy. */
   async #searchNat(): Promise<void> {
     const { backend, changed } = this.#deps;
-    if (backend.findMasquerades === undefined) return;
+    if (backend.survey === undefined) return;
     const isBusy = this.#natSearch !== "idle";
     this.#natSearch = isBusy ? "outdated" : "running";
     if (isBusy) return;
-    this.#masquerades = await backend.findMasquerades();
+    this.#masquerades = await backend.survey.findMasquerades();
     const isOutdated = this.#natSearch === "outdated";
     this.#natSearch = "idle";
     changed();

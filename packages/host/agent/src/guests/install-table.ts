@@ -4,10 +4,10 @@ import type { TableEnforcerOptions } from "./enforcer-options.ts";
 
 /** Like `GuestBackend.install`, but a host that needs a table only for containers keeps none without. */
 export async function installTable(
-  { backend, needsContainers }: TableEnforcerOptions,
+  { backend, kind }: TableEnforcerOptions,
   table: GuestTable,
 ): Promise<ReadonlyMap<BodyDigest, string>> {
-  if (!needsContainers || table.engine !== undefined) return backend.install(table);
+  if (kind !== "containers" || table.engine !== undefined) return backend.install(table);
   await backend.remove();
   return new Map();
 }

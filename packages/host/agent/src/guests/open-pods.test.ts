@@ -42,7 +42,7 @@ async function start(hasSession: boolean, pods: LocalGuest[], list = LIST): Prom
     found,
     clock,
     source: "local",
-    followsDecision: true,
+    kind: "pods",
   });
   enforcer.replace(pods);
   enforcer.followHost({ policy: opening("hook"), hasSession });

@@ -10,10 +10,9 @@ import { closedSubnets } from "../table/engine-bridges.ts";
  */
 export function bootTableOf(
   table: GuestTable,
-  closesNetworks: boolean,
   unclosedBridges: readonly string[] = [],
 ): GuestTable | undefined {
-  const networks = closesNetworks ? closedNetworks(table) : [];
+  const networks = closedNetworks(table);
   const isInNetworks = prefixMatcher([
     ...networks,
     ...closedSubnets(table.engine, unclosedBridges),

@@ -39,8 +39,6 @@ interface GuestRouterDeps extends ResetterOptions {
 
 /** Does what guests' routes need besides their chains: the lease, moving sockets and resets. Calls must not overlap. */
 export class GuestRouter {
-  /** Why a guest cannot call itself. */
-  hairpinProblem: string | undefined;
   readonly ownHostCalls: OwnHostCalls = new OwnHostCalls();
   readonly deferred: readonly DeferredOperation[];
   readonly #deps: GuestRouterDeps;
@@ -79,13 +77,7 @@ export class GuestRouter {
     const [udp] = this.#movers;
     const sockets =
       udp?.pending && `UDP sockets stay with endpoints that have left: ${udp.pending}`;
-    return (
-      this.#leaseProblem() ??
-      this.hairpinProblem ??
-      this.#unreachable ??
-      sockets ??
-      this.#resets.problem
-    );
+    return this.#leaseProblem() ?? this.#unreachable ?? sockets ?? this.#resets.problem;
   }
 
   inherit(live: LiveTable): void {

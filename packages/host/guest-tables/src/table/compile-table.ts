@@ -41,7 +41,6 @@ import { fixedChains, waitingChain } from "./fixed-chains.ts";
 import { guestDemand } from "./guest-names.ts";
 import { markMap } from "./marks.ts";
 import type { Perimeter } from "./perimeter.ts";
-import type { ProxiedPort } from "./published-ports.ts";
 import { type RoutedPool, routedParts } from "./routed-pool.ts";
 import { assignSharedRules, NO_SHARED_RULES, type SharedRules } from "./shared-rules.ts";
 import { assignSets, NO_SETS, type SetMoves, type SharedSets } from "./shared-sets.ts";
@@ -64,10 +63,13 @@ type BoundChains = BodyChains & Pick<CompiledBinding, "routes">;
 
 /** What compilation needs to know about the host. */
 export interface TableOptions
-  extends Omit<Perimeter, "isEnforcing" | "closedNetworks" | "sources" | "bridges">,
+  extends Omit<
+      Perimeter,
+      "isEnforcing" | "closedNetworks" | "sources" | "bridges" | "listedContainers"
+    >,
     BridgeOptions {
-  /** The ports that Docker publishes for guests from a file. Default: none. */
-  readonly proxiedPorts?: readonly ProxiedPort[] | undefined;
+  /** The addresses from the guests file that are on Docker's bridges. Default: none. */
+  readonly listedContainers?: readonly string[] | undefined;
   /** Absent without `--routed`. */
   readonly routed?: RoutedPool | undefined;
   /** Default: no tunnels, no other routing tables and no exempt guests. */
@@ -152,6 +154,9 @@ export function compileTable(
       sources,
       isEnforcing: isEnforcing(source),
       closedNetworks: closedNetworks(source),
+      listedContainers: (options.listedContainers ?? []).filter(
+        (address) => bindings.get(address)?.isClosed,
+      ),
       bridges: engineBridges(source.engine, bindings, closedNetworks(source), options),
     };
     const containers = containerParts(

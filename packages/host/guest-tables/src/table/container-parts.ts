@@ -15,8 +15,8 @@ import { resolverRules } from "./bridge-rules.ts";
 import type { EngineBridges } from "./engine-bridges.ts";
 import { PROXY_DENIED_CHAIN, proxiedCalls } from "./proxied-calls.ts";
 import {
+  type EnginePort,
   enginePorts,
-  type ProxiedPort,
   PUBLISHED_SETS,
   proxyMatches,
   publishedChains,
@@ -28,7 +28,6 @@ interface ContainerPartOptions {
   readonly ownEndpoints: readonly Endpoint[];
   /** The sets of the guests' rules. */
   readonly ruleSets: MatchedSets;
-  readonly proxiedPorts?: readonly ProxiedPort[] | undefined;
   readonly logPerSecond?: number | undefined;
 }
 
@@ -37,20 +36,18 @@ export function containerParts(
   source: GuestTable,
   bindings: Bindings,
   bridges: EngineBridges,
-  { ownEndpoints, ruleSets, proxiedPorts = [], logPerSecond }: ContainerPartOptions,
+  { ownEndpoints, ruleSets, logPerSecond }: ContainerPartOptions,
   before: Table | undefined,
 ): Pick<Table, "addressSets" | "chains"> {
   const hadParts = before?.addressSets.some(({ name }) => name === PUBLISHED_SETS.ip) === true;
   const listed = enginePorts(source.engine);
-  const isEnforced = ({ address }: ProxiedPort) => bindings.get(address)?.isClosed === true;
-  const published = listed.filter(isEnforced);
-  const fromFile = proxiedPorts.filter(isEnforced);
-  if (!hadParts && listed.length + fromFile.length + bridges.resolvers.length === 0)
+  const published = listed.filter(({ address }) => bindings.get(address)?.isClosed);
+  if (!hadParts && listed.length + bridges.resolvers.length === 0)
     return { addressSets: [], chains: [] };
   const calls = proxiedCalls(source, published, ruleSets);
-  const drop = (ports: readonly ProxiedPort[]) =>
+  const drop = (ports: readonly EnginePort[]) =>
     proxyMatches(ports).map((match) => `${match} goto ${PROXY_DENIED_CHAIN} comment "published"`);
-  const proxyRules = drop([...published, ...fromFile]);
+  const proxyRules = drop(published);
   // A call on a mapped port may have dialled 53, but is none to the resolver.
   const mappedRules = [...proxyRules, 'accept comment "routed"'].map(
     (rule) => `${OWN_ENDPOINT_LABELS.mapped.match} ${rule}`,
@@ -71,7 +68,7 @@ export function containerParts(
         'ct direction reply accept comment "reply"',
         ...(ownEndpoints.length > 0 ? mappedRules : []),
         ...resolverRules(bridges),
-        ...drop([...calls.closed, ...fromFile]),
+        ...drop(calls.closed),
         ...calls.admissions,
         ...drop(calls.open),
       ]),

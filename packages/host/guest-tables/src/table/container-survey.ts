@@ -1,36 +1,29 @@
 import { isDeepStrictEqual } from "node:util";
 import { type HostNetwork, type NetworkReader, watchNewLinks } from "@ringwall/host-network";
-import { ProxyFinder, type ProxyFinderOptions } from "../gaps/proxy-finder.ts";
+import { onDockerBridges } from "../gaps/listed-containers.ts";
 import type { GuestTable } from "../guest-backend.ts";
-import type { TableOptions } from "./compile-table.ts";
+import { isPod, type TableOptions } from "./compile-table.ts";
 import { bridgeOptions } from "./engine-bridges.ts";
 
-type ContainerOptions = Pick<TableOptions, "proxiedPorts" | "foreignBridges" | "lookalikeLinks">;
-
-interface ContainerSurveyOptions extends ProxyFinderOptions {
-  readonly network: NetworkReader;
-}
+type ContainerOptions = Pick<
+  TableOptions,
+  "listedContainers" | "foreignBridges" | "lookalikeLinks"
+>;
 
 /** Reads from the host what the rules for containers need, and notices when that changes. */
 export class ContainerSurvey {
-  readonly proxies: ProxyFinder;
-  readonly #options: ContainerSurveyOptions;
+  readonly #network: NetworkReader;
   #last: { readonly source: GuestTable; readonly options: ContainerOptions } | undefined;
   #changed: (() => void) | undefined;
   #unwatch: (() => void) | undefined;
 
-  constructor(options: ContainerSurveyOptions) {
-    this.#options = options;
-    this.proxies = new ProxyFinder(options);
+  constructor(network: NetworkReader) {
+    this.#network = network;
   }
 
-  /** Returns the options for the next table. Never rejects. */
-  async follow(
-    source: GuestTable,
-    network: HostNetwork,
-    isThorough: boolean,
-  ): Promise<ContainerOptions> {
-    const options = await this.#read(source, network, isThorough);
+  /** Returns the options for the next table. */
+  follow(source: GuestTable, network: HostNetwork): ContainerOptions {
+    const options = containerOptions(source, network);
     this.#last = { source, options };
     this.#updateWatcher();
     return options;
@@ -49,36 +42,39 @@ export class ContainerSurvey {
     this.#updateWatcher();
   }
 
-  async #read(
-    source: GuestTable,
-    network: HostNetwork,
-    isThorough: boolean,
-  ): Promise<ContainerOptions> {
-    return {
-      proxiedPorts: await this.proxies.find(source, isThorough),
-      ...bridgeOptions(source.engine, network),
-    };
-  }
-
   #updateWatcher(): void {
-    const isNeeded = this.proxies.hasDocker || this.#last?.source.engine?.closesNewBridges;
+    const source = this.#last?.source;
+    const isNeeded = source && (source.engine?.closesNewBridges || listed(source).length > 0);
     if (this.#changed !== undefined && isNeeded) {
-      this.#unwatch ??= watchNewLinks(this.#options.network.netns, () => this.#search());
+      this.#unwatch ??= watchNewLinks(this.#network.netns, () => this.#search());
     } else {
       this.#unwatch?.();
       this.#unwatch = undefined;
     }
   }
 
-  /** Docker adds a port's rule a moment after the container's link, so that search is repeated. */
+  /** Returns true if the search must be repeated. */
   async #search(): Promise<boolean> {
     const last = this.#last;
     if (last === undefined) return false;
     // The periodic check reports a network that cannot be read.
-    const network = await this.#options.network.read().catch(() => undefined);
+    const network = await this.#network.read().catch(() => undefined);
     if (network === undefined) return true;
-    const options = await this.#read(last.source, network, true);
-    if (!isDeepStrictEqual(options, last.options)) this.#changed?.();
-    return this.proxies.hasDocker;
+    if (!isDeepStrictEqual(containerOptions(last.source, network), last.options)) this.#changed?.();
+    return false;
   }
+}
+
+function containerOptions(source: GuestTable, network: HostNetwork): ContainerOptions {
+  return {
+    listedContainers: onDockerBridges(listed(source), network),
+    ...bridgeOptions(source.engine, network),
+  };
+}
+
+/** Returns the addresses from the guests file. */
+function listed({ bindings }: GuestTable): string[] {
+  return [...bindings].flatMap(([address, binding]) =>
+    isPod(binding) || binding.run !== undefined ? [] : address,
+  );
 }

@@ -117,7 +117,7 @@ export function engineBridges(
   };
 }
 
-/** Returns the engine's subnets in which unlisted addresses are closed. See `GuestBackend.unclosedBridges`. */
+/** Returns the engine's subnets in which unlisted addresses are closed. See `GuestSurvey.unclosedBridges`. */
 export function closedSubnets(
   engine: EngineLayout | undefined,
   unclosed: readonly string[] = [],

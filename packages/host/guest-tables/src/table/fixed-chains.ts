@@ -25,6 +25,7 @@ import {
   UNTRACKED_DNS_ANSWERS,
 } from "@ringwall/nftables";
 import { EnforcementMode } from "@ringwall/wire";
+import { proxyDropRules } from "../gaps/listed-containers.ts";
 import { leavingRules } from "../sources/open-containers.ts";
 import { sourceChains, sourceRules } from "../sources/source-chains.ts";
 import { tunnelRules } from "../sources/tunnel-guard.ts";
@@ -173,7 +174,7 @@ function lookupRules(direction: Direction, bridges: EngineBridges): string[] {
   ];
 }
 
-function exemptRules(direction: Direction, { isEnforcing }: Perimeter): string[] {
+function exemptRules(direction: Direction, { isEnforcing, listedContainers }: Perimeter): string[] {
   // The host's own addresses can lie in a guest network: that of a bridge or of a tunnel.
   const ofHost =
     direction === "outbound"
@@ -183,6 +184,7 @@ function exemptRules(direction: Direction, { isEnforcing }: Perimeter): string[]
     ...(direction === "inbound" && isEnforcing
       ? [`${MARKED_GROUP_FRAME} meta mark set 0 comment "unmark"`]
       : []),
+    ...(direction === "inbound" ? proxyDropRules(listedContainers) : []),
     ...ofHost.map((match) => `${match} accept comment "the host itself"`),
     ...FAMILIES.map(
       (family) =>

@@ -22,6 +22,7 @@ import {
   type Table,
 } from "@ringwall/nftables";
 import { memoize, RuleDirection, type WorkloadPolicy } from "@ringwall/wire";
+import { proxyDropRules } from "../gaps/listed-containers.ts";
 import { guestQuarantine } from "../quarantine/guest-chains.ts";
 import { boundMatch, checkAddress, GUEST_SETS } from "./bindings.ts";
 import { resolverRules, unlistedRules } from "./bridge-rules.ts";
@@ -70,8 +71,8 @@ export function compileGuestGuard(table: CompiledTable): Table | undefined {
   };
 }
 
-function inputChains({ perimeter, source, options, bindings }: CompiledTable): Chain[] {
-  const published = [...enginePorts(source.engine), ...(options.proxiedPorts ?? [])].filter(
+function inputChains({ perimeter, source, bindings }: CompiledTable): Chain[] {
+  const published = enginePorts(source.engine).filter(
     ({ address }) => bindings.get(address)?.isClosed,
   );
   const toResolvers = resolverRules(perimeter.bridges);
@@ -101,6 +102,7 @@ function directionChains(direction: Direction, perimeter: Perimeter): Chain[] {
   const spare = (match: string, why: string): string => `${match} return comment "${why}"`;
   const ofHost = direction === "outbound" ? ["fib saddr type local"] : ['oif "lo"', HOST_TRAFFIC];
   const closed = regularChain(`closed_${direction}`, [
+    ...(direction === "inbound" ? proxyDropRules(perimeter.listedContainers) : []),
     ...ofHost.map((match) => spare(match, "the host itself")),
     ...FAMILIES.map((family) =>
       spare(`${family} saddr . ${family} daddr @${GUEST_SETS[family]}`, "the guest itself"),

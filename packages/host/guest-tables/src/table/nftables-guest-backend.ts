@@ -5,7 +5,6 @@ import {
   interfaceAddresses,
   NetworkReader,
   netnsOf,
-  type ReadHostFile,
   readLocalFile,
 } from "@ringwall/host-network";
 import type { DriftReport, OwnHostCalls } from "@ringwall/host-table";
@@ -28,20 +27,17 @@ import {
   type Table,
   type TableListener,
 } from "@ringwall/nftables";
-import { type BodyDigest, GuestGapKind, type SourceDrops } from "@ringwall/wire";
+import type { BodyDigest } from "@ringwall/wire";
 import { BootFiles } from "../boot/boot-files.ts";
 import { BOOT_CHAIN } from "../boot/boot-layout.ts";
-import type { AddressGaps } from "../gaps/address-gap.ts";
-import { DETACHED, findLinkGaps } from "../gaps/link-gaps.ts";
-import type { Locality } from "../gaps/local-addresses.ts";
+import { KernelSurvey } from "../gaps/kernel-survey.ts";
 import { MasqueradeFinder } from "../gaps/masquerade-finder.ts";
-import { findUnlistedNeighbours } from "../gaps/unlisted-neighbours.ts";
 import type { FoundTable, GuestBackend, GuestTable } from "../guest-backend.ts";
 import { type GuestBody, isClosingStandIn } from "../guest-body.ts";
 import { PortGuard } from "../ports/port-guard.ts";
 import { portGuests } from "../ports/port-guests.ts";
 import { GuestRouter } from "../routes/guest-router.ts";
-import { allowContainerHairpins, findHairpinProblem } from "../routes/hairpin.ts";
+import { allowContainerHairpins } from "../routes/hairpin.ts";
 import type { FleetAddresses } from "../sources/fleet-addresses.ts";
 import { SourceChecks } from "../sources/source-checks.ts";
 import { NO_SOURCE_SETTINGS } from "../sources/source-settings.ts";
@@ -76,12 +72,11 @@ const NONE_REFUSED: ReadonlyMap<BodyDigest, string> = new Map();
 
 /** Enforces the policies of guests in the tables `inet ringwall_guests` and `bridge ringwall_ports`. */
 export class NftablesGuestBackend implements GuestBackend {
-  unlistedNeighbours: readonly string[] = [];
+  readonly survey: KernelSurvey;
   readonly ownHostCalls: OwnHostCalls;
   readonly deferred: readonly DeferredOperation[];
   readonly #conntrack: Conntrack;
   readonly #options: NftablesGuestBackendOptions;
-  readonly #read: ReadHostFile;
   readonly #network: NetworkReader;
   readonly #driver: PolicyDriver<CompiledTable>;
   readonly #guard: FlushGuard;
@@ -91,13 +86,10 @@ export class NftablesGuestBackend implements GuestBackend {
   readonly #boot: BootFiles;
   readonly #ender: ConnectionEnder;
   readonly #narrowing = new GuestNarrowing();
-  readonly #masquerades: MasqueradeFinder;
   readonly #containers: ContainerSurvey;
   readonly #classifier = new RefusalClassifier(() => this.#check([]));
   /** Undefined until the first install has read the table that an earlier process left. */
   #connections: FormerConnections | undefined;
-  /** True while a guest may have been listed before its link exists. */
-  #awaitsLink = false;
   /** The links that existed when the table's options were read. */
   #linkIndexes: ReadonlySet<number> | undefined;
   /** The table that was installed last. */
@@ -106,7 +98,7 @@ export class NftablesGuestBackend implements GuestBackend {
 
   constructor(options: NftablesGuestBackendOptions) {
     this.#options = options;
-    this.#read = options.readHostFile ?? readLocalFile;
+    const read = options.readHostFile ?? readLocalFile;
     const directory = join(options.directory, "guest-table");
     this.#driver = new PolicyDriver(
       { table: GUEST_TABLE, nft: options.nft, directory, refill: () => this.#router.refill },
@@ -119,15 +111,15 @@ export class NftablesGuestBackend implements GuestBackend {
     this.#router = new GuestRouter({ nft, conntrack, warn, driver: this.#driver });
     this.ownHostCalls = this.#router.ownHostCalls;
     const commandOf = (program: string) => [...nft.slice(0, -1), program];
-    const network = new NetworkReader({ netns: netnsOf(nft), read: this.#read });
+    const network = new NetworkReader({ netns: netnsOf(nft), read });
     this.#network = network;
-    const host = { nft, commandOf, warn, read: this.#read, network };
-    this.#masquerades = new MasqueradeFinder({ ...host, conntrack, pool: options.routedPool });
-    this.#containers = new ContainerSurvey({ ...host, directory: options.directory });
+    const host = { nft, commandOf, warn, read, network };
+    const masquerades = new MasqueradeFinder({ ...host, conntrack, pool: options.routedPool });
+    this.#containers = new ContainerSurvey(network);
     const resets = { inbound: RESET_KINDS.cutGuests, outbound: RESET_KINDS.cutGuestsOutbound };
     const { localAddresses = interfaceAddresses } = options;
     this.#ender = new ConnectionEnder({ ...options, conntrack, localAddresses, resets });
-    const awaitsLink = () => this.#awaitsLink;
+    const awaitsLink = () => this.survey.awaitsLink;
     this.#sources = new SourceChecks({
       directory: options.directory,
       network,
@@ -135,6 +127,14 @@ export class NftablesGuestBackend implements GuestBackend {
       warn,
     });
     this.#ports = new PortGuard({ awaitsLink, network, nft: options.nft });
+    this.survey = new KernelSurvey({
+      table: () => this.#table,
+      lister: this.#driver.lister,
+      network,
+      masquerades,
+      ports: this.#ports,
+      sources: this.#sources,
+    });
     const acceptsBridgeTable = (table: Table) => this.#ports.accepts(table);
     this.#boot = new BootFiles({
       directory: options.directory,
@@ -227,28 +227,16 @@ export class NftablesGuestBackend implements GuestBackend {
     return this.#sources.wantsFleetAddresses;
   }
 
-  get unclosedBridges(): readonly string[] {
-    const { source, options } = this.#table ?? {};
-    const wanted = source?.engine?.closedBridges ?? [];
-    return wanted.filter((name) => options?.foreignBridges?.includes(name));
-  }
-
-  get learningBridges(): readonly string[] {
-    return this.#ports.learningBridges;
-  }
-
-  async findDrops(): Promise<readonly SourceDrops[]> {
-    const source = this.#table?.source;
-    if (source === undefined || !isEnforcing(source)) return [];
-    return this.#sources.findDrops(source, this.#driver.lister, this.#ports);
-  }
-
   extendClusterLease(durationMs: number): Promise<void> {
     return this.#router.extendLease(durationMs);
   }
 
   get routeProblem(): string | undefined {
-    return this.#driver.kernel.explain("routes", this.#table) ?? this.#router.problem;
+    return (
+      this.#driver.kernel.explain("routes", this.#table) ??
+      this.#router.problem ??
+      this.survey.hairpinProblem
+    );
   }
 
   get guardProblem(): string | undefined {
@@ -258,14 +246,14 @@ export class NftablesGuestBackend implements GuestBackend {
   async persist(table: GuestTable | undefined, verifies: boolean): Promise<void> {
     // The addresses of Services and the routes to other hosts change too often, and open nothing.
     const { uplinks = [], guestBridges = [], logPerSecond, sources } = this.#table?.options ?? {};
-    const { proxiedPorts, lookalikeLinks, foreignBridges, outerBridges } =
+    const { listedContainers, lookalikeLinks, foreignBridges, outerBridges } =
       this.#table?.options ?? {};
     const links = { uplinks, guestBridges, outerBridges, lookalikeLinks, foreignBridges };
     const routed = { ...NO_SOURCE_SETTINGS, sideRoutes: sources?.sideRoutes ?? [] };
     const { alwaysAccept } = this.#options;
     await this.#boot.write(
       table,
-      { ...links, logPerSecond, proxiedPorts, alwaysAccept, sources: routed },
+      { ...links, logPerSecond, listedContainers, alwaysAccept, sources: routed },
       verifies,
     );
   }
@@ -297,45 +285,6 @@ export class NftablesGuestBackend implements GuestBackend {
     if (lack && this.#table && isEnforcing(this.#table.source))
       return `${lack}, so a guest that forges its source address escapes its outbound rules`;
     return this.#connections?.problem || (this.#ender.pending ?? "");
-  }
-
-  async findGaps(): Promise<AddressGaps> {
-    const table = this.#table;
-    const { bindings, source } = table ?? {};
-    this.#router.hairpinProblem = undefined;
-    if (!bindings?.size) this.unlistedNeighbours = [];
-    if (!table || !bindings?.size || source === undefined) return new Map();
-    await allowContainerHairpins(source, this.#network.netns);
-    const inspected = await this.#network.inspect();
-    const { links, routes, filtering } = inspected;
-    const network = { routes, filtering, links: new Map(links.map((link) => [link.name, link])) };
-    const { placements } = this.#ports;
-    const bridged = { network: inspected, placements, netns: this.#network.netns };
-    this.unlistedNeighbours = await findUnlistedNeighbours(table, bridged);
-    const portOf = (address: string) => this.#ports.portOf(address);
-    this.#router.hairpinProblem = findHairpinProblem(source, network, portOf);
-    const gaps = findLinkGaps(bindings, { ...network, bridgeOf: (each) => portOf(each)?.bridge });
-    this.#awaitsLink = [...gaps.values()].includes(DETACHED);
-    for (const [address, detail] of this.#ports.gaps) {
-      if (!gaps.has(address)) gaps.set(address, { kind: GuestGapKind.OTHER_ADDRESSES, detail });
-    }
-    return new Map([...(await this.#containers.proxies.findGaps(source, network)), ...gaps]);
-  }
-
-  /** Leaves out pods: Kubernetes forbids NAT between them, and nearly always has it towards the outside. */
-  findMasquerades(): Promise<AddressGaps> {
-    const others = [...(this.#table?.bindings ?? [])].filter(([, { isPod }]) => !isPod);
-    return this.#masquerades.find(others.map(([address]) => address));
-  }
-
-  findLocalities(addresses: readonly string[]): Promise<ReadonlyMap<string, Locality>> {
-    return this.#masquerades.findLocalities(addresses);
-  }
-
-  async findForeignNetworks(networks: readonly string[]): Promise<readonly string[]> {
-    if (networks.length === 0) return [];
-    const { routes } = await this.#network.read();
-    return networks.filter((each) => routes.hasRemotePart(each));
   }
 
   findDrift(): Promise<DriftFindings> {
@@ -376,7 +325,6 @@ export class NftablesGuestBackend implements GuestBackend {
     await this.#ports.remove();
     await this.#sources.remove();
     this.#containers.close();
-    await this.#containers.proxies.remove();
     await this.#boot.remove();
   }
 
@@ -400,7 +348,7 @@ export class NftablesGuestBackend implements GuestBackend {
     this.#linkIndexes = links && new Set(links.map(({ index }) => index));
     const { logPerSecond, ownNamespace, alwaysAccept, routedPool: pool = [] } = this.#options;
     const sources = await this.#sources.settings(source, network);
-    const containers = await this.#containers.follow(source, network, isThorough);
+    const containers = this.#containers.follow(source, network);
     const routed = pool.length === 0 ? undefined : { pool, fleet: this.#sources.fleet };
     return {
       ...hostOptions(source, network),

@@ -19,23 +19,19 @@ import {
 import { type PortProtocolName, portProtocolName, RuleAction } from "@ringwall/wire";
 import type { EngineLayout } from "../guest-backend.ts";
 
-/** A port of the host at which docker-proxy may take calls for a guest. Addresses are canonical. */
-export interface ProxiedPort {
+/** A port of the host that leads to a container, and at which docker-proxy may listen. Addresses are canonical. */
+export interface EnginePort {
   readonly protocol: PortProtocolName;
   /** One of `ANY_ADDRESS` for a whole family. */
   readonly hostAddress: string;
   readonly hostPort: number;
-  /** The guest's address. */
+  /** The container's address and port. */
   readonly address: string;
-}
-
-/** A port that an engine has listed, with the container's port. */
-export interface EnginePort extends ProxiedPort {
   readonly port: number;
 }
 
 /** The wildcard address of each family. */
-export const ANY_ADDRESS = { ip: "0.0.0.0", ip6: "::" } as const;
+const ANY_ADDRESS = { ip: "0.0.0.0", ip6: "::" } as const;
 
 /** The sets of the enforced addresses that an engine's ports lead to. */
 export const PUBLISHED_SETS = { ip: "published4", ip6: "published6" } as const;
@@ -44,18 +40,18 @@ const PICKED = OWN_ENDPOINT_LABELS.picked.match;
 const ROUTED_CHAIN = "container_routed";
 
 /** Returns the canonical form of an address, or undefined for any other value. */
-export function toAddress(text: unknown): string | undefined {
+function toAddress(text: unknown): string | undefined {
   const groups = typeof text === "string" ? parseIp(text) : undefined;
   return groups && formatIp(groups);
 }
 
 /** True for a number that a packet can have as its port. */
-export function isPort(value: unknown): value is number {
+function isPort(value: unknown): value is number {
   return typeof value === "number" && Number.isInteger(value) && value > 0 && value <= 0xffff;
 }
 
 /** True for one of `ANY_ADDRESS`. */
-export function isWildcard(address: string): boolean {
+function isWildcard(address: string): boolean {
   return address === ANY_ADDRESS[familyOf(address)];
 }
 
@@ -75,7 +71,7 @@ export function enginePorts(engine: EngineLayout | undefined): EnginePort[] {
 
 /** Returns alternative matches for an untranslated packet for one of these ports, or for its reply. */
 export function proxyMatches(
-  ports: readonly ProxiedPort[],
+  ports: readonly EnginePort[],
   host: "callee" | "replier" = "callee",
 ): string[] {
   const [addressField, portField] = host === "callee" ? ["daddr", "dport"] : ["saddr", "sport"];

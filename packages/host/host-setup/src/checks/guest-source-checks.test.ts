@@ -22,7 +22,5 @@ it("doctor checks the guests file and the NRI socket that the agent is set to us
     `fail guests file: ${file}: db: "nowhere" is not an IP address`,
   ]);
   expect(check("", "nri")).toEqual([`fail pod addresses: no NRI socket at ${socket}`]);
-  expect(check("", "auto")).toEqual([
-    "warn pod addresses: a new pod is open until the registry has its address",
-  ]);
+  expect(check("", "auto")).toEqual(check("", "nri"));
 });

@@ -38,7 +38,5 @@ function checkPodSource(pods: string, socket: string): Check {
   } catch (error) {
     return warn(subject, messageOf(error), "run doctor as root");
   }
-  return pods === "nri"
-    ? fail(subject, `no NRI socket at ${socket}`, ENABLE_NRI)
-    : warn(subject, WITHOUT_NRI, ENABLE_NRI);
+  return fail(subject, `no NRI socket at ${socket}`, ENABLE_NRI);
 }

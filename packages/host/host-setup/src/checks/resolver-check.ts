@@ -8,7 +8,6 @@ import {
   containerListPath,
   evaluateFlows,
   parseAlwaysAccept,
-  parseListeners,
   readContainerList,
 } from "@ringwall/agent";
 import { type HostNetwork, isPrivate } from "@ringwall/host-network";
@@ -52,8 +51,9 @@ async function readAlwaysAccept(environment: Variables): Promise<readonly Always
 
 /** Lists the resolvers that listen at the address of a container bridge. Empty if `ss` fails. */
 function findBridgeResolvers({ links, bridges }: HostNetwork): BridgeResolver[] {
-  const run = spawnSync("ss", ["-Hlntue", `sport = :${DNS.port}`], { encoding: "utf8" });
-  const listening = parseListeners(run.stdout ?? "").map(({ hostAddress }) => hostAddress);
+  const run = spawnSync("ss", ["-Hlntu", `sport = :${DNS.port}`], { encoding: "utf8" });
+  const sockets = (run.stdout ?? "").matchAll(/^(?:\S+ +){4}\[?([\da-f.:]+)\]?(?:%\S+)?:\d+ /gm);
+  const listening = Array.from(sockets, ([, address]) => address);
   return links
     .filter(({ name }) => isPrivate(bridges.get(name)))
     .flatMap(({ name: bridge, addresses = [] }) =>

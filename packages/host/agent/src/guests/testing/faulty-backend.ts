@@ -1,6 +1,7 @@
 import { AgentError } from "@ringwall/basics";
 import type { GuestBackend, GuestTable } from "@ringwall/guest-tables";
 import type { BodyDigest } from "@ringwall/wire";
+import { idleSurvey } from "../../testing/idle-survey.ts";
 
 /** A backend whose faults and timing a test controls. */
 export class FaultyBackend implements GuestBackend {
@@ -23,7 +24,7 @@ export class FaultyBackend implements GuestBackend {
   }
   current = async () => undefined;
   findBypass = async () => this.bypass;
-  findForeignNetworks = async () => this.foreign;
+  survey = { ...idleSurvey(), findForeignNetworks: async () => this.foreign };
   repairDrift = async () => ({ repaired: this.drift, detail: "table missing" });
   validatorVersion = async () => this.version;
   remove = async () => {};

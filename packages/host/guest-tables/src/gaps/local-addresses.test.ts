@@ -1,6 +1,6 @@
 import { classifyBridges, type Link, RouteTable } from "@ringwall/host-network";
+import { parseLegacyHook } from "@ringwall/nftables";
 import { expect, it } from "vitest";
-import { parseLegacyHook } from "./legacy-nat.ts";
 import { findLocality } from "./local-addresses.ts";
 
 const PLAIN = { table: 254, gateway: undefined, isAdvertised: false };

@@ -4,8 +4,7 @@
  */
 import { prefixMatcher } from "@ringwall/addresses";
 import { type HostNetwork, isPrivate } from "@ringwall/host-network";
-import { familyOf } from "@ringwall/nftables";
-import { evaluate, MAX_DEPTH, type NatHook, type NatMatch } from "./nat-rules.ts";
+import { evaluateNat, familyOf, MAX_DEPTH, type Match, type NatHook } from "@ringwall/nftables";
 
 /**
  * - `local`: the host masquerades all of its unicast packets that leave the host.
@@ -36,11 +35,11 @@ export async function findLocality(address: string, host: HostNat): Promise<Loca
     const isOnLink = other?.device === device && !other.hasGateway && !other.isHostRoute;
     return isOnLink || isNotUnicast(prefix);
   };
-  const test = (match: NatMatch) =>
+  const test = (match: Match) =>
     match.field === "destination" &&
     match.values.every((value) => !value.includes("-") && staysHere(value))
       ? match.isNegated
-      : evaluate(match, { address, device, isOnUplink: false });
+      : evaluateNat(match, { address, device, isOnUplink: false });
   for (const hook of host.hooks) {
     if (hook.family !== "inet" && hook.family !== familyOf(address)) continue;
     if ((await follow(hook, hook.chain, test, 0)) === "translated") return "local";
@@ -59,16 +58,16 @@ function isPrivateLink(device: string, isHostRoute: boolean, host: HostNat): boo
 async function follow(
   hook: NatHook,
   chain: string,
-  test: (match: NatMatch) => boolean | undefined,
+  test: (match: Match) => boolean | undefined,
   depth: number,
 ): Promise<Outcome> {
   if (depth > MAX_DEPTH) return "escapes";
   let mayHaveReturned = false;
-  for (const { matches, action, isAssumed } of await hook.rulesOf(chain)) {
+  for (const { matches, action } of await hook.rulesOf(chain)) {
     const results = matches.map(test);
-    if (results.includes(false)) continue;
+    if (results.includes(false) || action.kind === "drop") continue;
     const isCertain = !results.includes(undefined);
-    if (action.kind === "accept" || isAssumed) return "escapes";
+    if (action.kind === "accept" || action.kind === "unknown") return "escapes";
     let outcome: Outcome = action.kind === "translate" ? "translated" : "returns";
     if ("chain" in action) outcome = await follow(hook, action.chain, test, depth + 1);
     if (outcome === "escapes") return outcome;

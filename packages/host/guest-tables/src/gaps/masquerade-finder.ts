@@ -1,28 +1,34 @@
 import { messageOf } from "@ringwall/basics";
-import type { NetworkReader, ReadHostFile } from "@ringwall/host-network";
-import { CONNTRACK_STATUS, type Conntrack, type Family, familyOf } from "@ringwall/nftables";
+import type { NetworkReader } from "@ringwall/host-network";
+import { TABLE } from "@ringwall/host-table";
+import {
+  CONNTRACK_STATUS,
+  type Conntrack,
+  createTimedRunner,
+  familyOf,
+  findTranslation,
+  GUEST_HOOKS,
+  GUEST_TABLE,
+  ListingTimeout,
+  type NatAccess,
+  type NatHook,
+  type NatHooks,
+  type RunListing,
+  readNatHooks,
+  rethrowTimeout,
+} from "@ringwall/nftables";
 import { GuestGapKind } from "@ringwall/wire";
-import { isInPool } from "../table/routed-pool.ts";
+import { isInPool, ROUTED_CHAIN } from "../table/routed-pool.ts";
 import type { AddressGap, AddressGaps } from "./address-gap.ts";
-import { findLegacyNat, parseLegacyHook } from "./legacy-nat.ts";
 import { findLocality, type Locality } from "./local-addresses.ts";
-import { findTranslation, type NatHook } from "./nat-rules.ts";
-import { readNftHooks } from "./nft-nat.ts";
-import { createTimedRunner, ListingTimeout, type RunListing } from "./timed-runner.ts";
 
-export interface MasqueradeFinderOptions {
-  readonly nft: readonly string[];
+export interface MasqueradeFinderOptions extends NatAccess {
   readonly conntrack: Conntrack;
-  /** Returns the command that runs another program on the host. */
-  readonly commandOf: (program: string) => readonly string[];
-  readonly read: ReadHostFile;
   readonly network: Pick<NetworkReader, "read">;
   /** The prefixes of `--routed`, which most NAT rules do not affect towards the fleet. Default: none. */
   readonly pool?: readonly string[] | undefined;
   readonly warn?: ((message: string) => void) | undefined;
 }
-
-const LEGACY_SAVE = { ip: "iptables-legacy-save", ip6: "ip6tables-legacy-save" } as const;
 
 const DETAIL = "its host masquerades it, so other hosts apply the rules for that host";
 const ASSUMED: AddressGap = {
@@ -124,33 +130,21 @@ export class MasqueradeFinder {
     return isInPool(this.#options.pool ?? [], address);
   }
 
+  /** For a routed address, only a chain that runs before that of `--routed` can translate. */
   #hooksFor(address: string, hooks: readonly NatHook[]): readonly NatHook[] {
-    return this.#isRouted(address) ? hooks.filter(({ precedesRouted }) => precedesRouted) : hooks;
+    const limit = GUEST_HOOKS.routed.priority;
+    return this.#isRouted(address)
+      ? hooks.filter(({ priority }) => priority !== undefined && !(priority > limit))
+      : hooks;
   }
 
-  async #readHooks(
-    addresses: readonly string[],
-    run: RunListing,
-  ): Promise<{ hooks: readonly NatHook[]; isComplete: boolean }> {
-    const hooks = await readNftHooks(this.#options.nft, run);
-    let isComplete = true;
-    for (const family of new Set(addresses.map(familyOf))) {
-      const legacy = await this.#readLegacy(family, run);
-      if (legacy === "unreadable") isComplete = false;
-      else hooks.push(...legacy);
-    }
-    return { hooks, isComplete };
-  }
-
-  /** Legacy rules need root and CAP_NET_RAW, which the agent's systemd unit does not grant. */
-  async #readLegacy(family: Family, run: RunListing): Promise<readonly NatHook[] | "unreadable"> {
-    const { read, commandOf } = this.#options;
-    const table = await findLegacyNat(read, family);
-    // Listing a table that does not exist would create it.
-    if (table !== "present") return table === "absent" ? [] : "unreadable";
-    // Nothing shows that legacy rules have changed, so every search lists them.
-    const saved = await run(commandOf(LEGACY_SAVE[family]), ["-t", "nat"]).catch(rethrowTimeout);
-    return saved?.ok ? [parseLegacyHook(family, saved.output)] : "unreadable";
+  /** Leaves out the chains of the host's routes and of `--routed`. */
+  async #readHooks(addresses: readonly string[], run: RunListing): Promise<NatHooks> {
+    const { hooks, isComplete } = await readNatHooks(this.#options, addresses.map(familyOf), run);
+    const isOwn = ({ family, table, chain }: NatHook) =>
+      `${family} ${table}` === TABLE ||
+      (`${family} ${table}` === GUEST_TABLE && chain === ROUTED_CHAIN);
+    return { hooks: hooks.filter((hook) => !isOwn(hook)), isComplete };
   }
 
   async #observe(addresses: readonly string[]): Promise<void> {
@@ -164,9 +158,4 @@ export class MasqueradeFinder {
     }
     this.#observed = new Set(addresses.filter((address) => seen.has(address)));
   }
-}
-
-function rethrowTimeout(thrown: unknown): undefined {
-  if (thrown instanceof ListingTimeout) throw thrown;
-  return undefined;
 }

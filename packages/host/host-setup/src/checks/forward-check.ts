@@ -118,7 +118,8 @@ function follow(
 ): "accept" | "drop" | "isolate" | undefined {
   if (depth > MAX_DEPTH) return undefined;
   for (const { matches, action } of hook.chains.get(chain) ?? []) {
-    if (action.kind === "unknown" || !matches.every((match) => holds(match, packet))) continue;
+    if (action.kind === "unknown" || action.kind === "translate") continue;
+    if (!matches.every((match) => holds(match, packet))) continue;
     if ("chain" in action) {
       const verdict = follow(hook, action.chain, packet, depth + 1);
       if (verdict !== undefined || action.kind === "goto") return verdict;
@@ -149,7 +150,9 @@ function holds({ field, values, isNegated }: Match, { bridge, family, subnet }: 
       return values.includes("new") !== isNegated;
     case "family":
       return values.includes(family === "ip" ? "ipv4" : "ipv6") !== isNegated;
+    case "source type":
     case "destination type":
+    case "marked":
     case "protocol":
     case "port":
     case "unknown":

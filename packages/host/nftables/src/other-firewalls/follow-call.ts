@@ -1,7 +1,7 @@
 /** Follows the first packet of an inbound call through another firewall, without guessing. */
 import { type AddressRange, matchesInterface, parseIpNumber, rangeOf } from "@ringwall/addresses";
 import { memoize } from "@ringwall/wire";
-import type { FirewallHook, Match } from "./firewall-rules.ts";
+import { type FirewallHook, MAX_DEPTH, type Match } from "./firewall-rules.ts";
 
 /** Some addresses of one family. */
 export interface Addresses extends AddressRange {
@@ -30,8 +30,6 @@ type Outcome = "accept" | "drop" | "return" | "unknown";
 /** Undefined if it holds for only some of the packets, or is not known. */
 type Truth = boolean | undefined;
 
-/** The kernel allows no deeper jumps in nftables. */
-const MAX_DEPTH = 16;
 const PROTOCOL_NUMBERS = { tcp: "6", udp: "17" } as const;
 /** The states and statuses that a first packet without NAT does not have. */
 const OTHER_STATES = ["established", "related", "invalid", "dnat", "snat"];
@@ -45,7 +43,10 @@ export function verdictOf(hook: FirewallHook, call: Call, budget: Budget): Outco
       if (budget.steps <= 0 || depth > MAX_DEPTH) return outcomes.add("unknown");
       const applies = allHold(matches, call, budget);
       if (applies === false) continue;
-      const results = "chain" in action ? follow(action.chain, depth + 1) : new Set([action.kind]);
+      const results =
+        "chain" in action
+          ? follow(action.chain, depth + 1)
+          : new Set([action.kind === "translate" ? "unknown" : action.kind] as const);
       const goesOn = action.kind === "jump" && results.delete("return");
       for (const result of results) outcomes.add(result);
       if (applies && !goesOn) return outcomes;
@@ -116,6 +117,8 @@ function holds(match: Match, call: Call): Truth {
         return Number.isNaN(start + end) ? undefined : start <= port && port <= end;
       });
     case "output":
+    case "source type":
+    case "marked":
     case "unknown":
       return undefined;
   }

@@ -6,11 +6,25 @@ export {
 } from "./blocked-traffic.ts";
 export {
   type FirewallHook,
-  HARMLESS_TARGETS,
+  MAX_DEPTH,
   type Match,
   managerOf,
   parseIptables,
   parseNft,
 } from "./firewall-rules.ts";
+export { evaluateNat, findTranslation } from "./follow-nat.ts";
 export { OtherFirewallWatcher } from "./other-firewall-watcher.ts";
 export { readFirewalls } from "./read-firewalls.ts";
+export {
+  type NatAccess,
+  type NatHook,
+  type NatHooks,
+  parseLegacyHook,
+  readNatHooks,
+} from "./read-nat.ts";
+export {
+  createTimedRunner,
+  ListingTimeout,
+  type RunListing,
+  rethrowTimeout,
+} from "./timed-runner.ts";

@@ -1,10 +1,11 @@
 /** Lists other programs' firewalls. It never changes them. */
 import { runProgram } from "@ringwall/basics/run-program";
-import { readLocalFile } from "@ringwall/host-network";
+import { type ReadHostFile, readLocalFile } from "@ringwall/host-network";
 import {
   type FirewallHook,
   type HookName,
   IPTABLES_HOOKS,
+  isListable,
   parseIptables,
   parseNft,
 } from "./firewall-rules.ts";
@@ -42,14 +43,21 @@ export async function readFirewalls(
 export async function findLegacyTables(wanted: readonly HookName[]): Promise<LegacyTable[]> {
   const tables: LegacyTable[] = [];
   for (const family of ["ip", "ip6"]) {
-    // Listing a legacy table that does not exist would create it.
-    const present = (await readLocalFile(`/proc/net/${family}_tables_names`))?.split("\n") ?? [];
+    const present = (await listLegacyTables(family, readLocalFile)) ?? [];
     for (const name of present.filter(isIptablesTable)) {
       const hooks: readonly HookName[] = Object.values(IPTABLES_HOOKS[name]);
       if (hooks.some((hook) => wanted.includes(hook))) tables.push({ family, name });
     }
   }
   return tables;
+}
+
+/** Returns the names of a family's legacy tables, if they can be read. Listing any other would create it. */
+export async function listLegacyTables(
+  family: string,
+  read: ReadHostFile,
+): Promise<string[] | undefined> {
+  return (await read(`/proc/net/${family}_tables_names`))?.split("\n");
 }
 
 /** Lists tables. A chain that cannot be read gets one rule, whose action is unknown. */
@@ -70,13 +78,12 @@ export async function listFirewalls(
 
 async function listTable(table: OtherTable, options: ListingOptions): Promise<FirewallHook[]> {
   const { family, name, excess } = table;
-  // nft parses its arguments as commands, and another program has chosen the name.
-  const isListable = excess !== "rules" && /^[\w./-]+$/.test(name);
+  const canList = excess !== "rules" && isListable(name);
   // nft does not show the options of iptables' own rules.
-  const mayBeIptables = isListable && family !== "inet" && isIptablesTable(name);
+  const mayBeIptables = canList && family !== "inet" && isIptablesTable(name);
   const hooks = mayBeIptables ? await listSaved("iptables", family, name, options) : [];
   const find = (chain: string) => hooks.find((hook) => hook.chain === chain);
-  if (isListable && !table.hooks.keys().every(find)) {
+  if (canList && !table.hooks.keys().every(find)) {
     const terse = excess === undefined ? [] : ["--terse"];
     const args = ["--json", ...terse, "list", "table", family, name];
     const listing = await read(options.nft, args, options);

@@ -1,5 +1,5 @@
 import { listCached, netnsOf } from "@ringwall/host-network";
-import { type NftRun, runNft } from "@ringwall/nftables";
+import { type NftRun, runNft } from "../driver/run-nft.ts";
 
 /** nft starts a listing again after any transaction, so on a busy host it may never end (ADR 21). */
 const LISTING_LIMIT_MS = 5000;
@@ -13,6 +13,12 @@ export type RunListing = (
 ) => Promise<NftRun>;
 
 export class ListingTimeout extends Error {}
+
+/** Turns any other failure into undefined. */
+export function rethrowTimeout(thrown: unknown): undefined {
+  if (thrown instanceof ListingTimeout) throw thrown;
+  return undefined;
+}
 
 /** Returns a function that runs the listings of one search. It limits the time of each, and of all. */
 export function createTimedRunner(): RunListing {

@@ -1,44 +1,8 @@
 /** Follows a guest's new outbound connection through the host's source NAT rules. */
-import {
-  addressBits,
-  containsCidr,
-  containsPrefix,
-  parseIp,
-  parsePrefix,
-} from "@ringwall/addresses";
-import { familyOf } from "@ringwall/nftables";
-
-/** A condition of a rule. Values are prefixes or ranges, or interface names that may end in `*`. */
-export type NatMatch =
-  | {
-      readonly field: "source" | "destination" | "input" | "output";
-      readonly values: readonly string[];
-      readonly isNegated: boolean;
-    }
-  /** True only for marked, redirected or local packets, such as calls to a published port. */
-  | { readonly field: "special"; readonly isNegated: boolean }
-  | { readonly field: "unknown" };
-
-export type NatAction =
-  | { readonly kind: "translate" | "accept" | "return" }
-  | { readonly kind: "jump" | "goto"; readonly chain: string };
-
-export interface NatRule {
-  readonly matches: readonly NatMatch[];
-  readonly action: NatAction;
-  /** Set if the real action is not known. */
-  readonly isAssumed?: true;
-}
-
-/** A chain at the postrouting hook. */
-export interface NatHook {
-  readonly family: string;
-  readonly chain: string;
-  /** True if it can translate a connection before the chain for `--routed` has seen it. */
-  readonly precedesRouted?: boolean;
-  /** Returns a chain of the same table. */
-  rulesOf(chain: string): Promise<readonly NatRule[]>;
-}
+import { addressBits, containsCidr, containsPrefix, parsePrefix } from "@ringwall/addresses";
+import { familyOf } from "../rules/protocol-match.ts";
+import { type FirewallRule, MAX_DEPTH, type Match } from "./firewall-rules.ts";
+import type { NatHook } from "./read-nat.ts";
 
 /** A guest's address, and the interface that leads to it. */
 export interface NatSource {
@@ -48,8 +12,7 @@ export interface NatSource {
   readonly isOnUplink: boolean;
 }
 
-/** The kernel allows no deeper jumps in nftables. */
-export const MAX_DEPTH = 16;
+const SPECIAL = ["state dnat", "source type local", "destination type local"];
 
 /**
  * Returns the destination prefixes that no rule translates, or undefined if the source is never
@@ -87,8 +50,8 @@ async function walk(
   const exempt = [...inherited];
   const accepted: string[] = [];
   for (const { matches, action } of depth > MAX_DEPTH ? [] : await state.hook.rulesOf(chain)) {
-    const results = matches.map((match) => evaluate(match, state.source));
-    if (results.includes(false)) continue;
+    const results = matches.map((match) => evaluateNat(match, state.source));
+    if (results.includes(false) || action.kind === "drop") continue;
     const open = matches.filter((_, index) => results[index] === undefined);
     const passed = [...exempt, ...accepted, ...destinations(open, true)];
     if ("chain" in action) {
@@ -96,6 +59,9 @@ async function walk(
       if (open.length > 0) continue;
       if (inner === "all") return inner;
       accepted.push(...inner);
+    } else if (action.kind === "unknown") {
+      state.found.push(passed);
+      continue;
     } else if (action.kind === "translate") state.found.push(passed);
     else if (open.length === 1) {
       (action.kind === "accept" ? accepted : exempt).push(...destinations(open, false));
@@ -109,11 +75,11 @@ async function walk(
   return accepted;
 }
 
-function hasReturn(rules: readonly NatRule[]): boolean {
+function hasReturn(rules: readonly FirewallRule[]): boolean {
   return rules.some(({ action }) => action.kind === "return" || action.kind === "goto");
 }
 
-function destinations(matches: readonly NatMatch[], isNegated: boolean): string[] {
+function destinations(matches: readonly Match[], isNegated: boolean): string[] {
   return matches.flatMap((match) =>
     match.field === "destination" && match.isNegated === isNegated
       ? match.values.filter((value) => !value.includes("-")).map(withLength)
@@ -126,13 +92,14 @@ function withLength(value: string): string {
 }
 
 /** Returns undefined if the answer depends on the connection. */
-export function evaluate(
-  match: NatMatch,
+export function evaluateNat(
+  { field, values, isNegated }: Match,
   { address, device, isOnUplink }: NatSource,
 ): boolean | undefined {
-  if (match.field === "unknown") return undefined;
-  if (match.field === "special") return match.isNegated;
-  const { field, values, isNegated } = match;
+  // Only special packets are marked, redirected or local, such as calls to a published port.
+  if (field === "marked" || SPECIAL.includes(`${field} ${values}`)) return isNegated;
+  if (field === "family")
+    return values.includes(familyOf(address) === "ip" ? "ipv4" : "ipv6") !== isNegated;
   if (field === "input" || field === "output") {
     const isOwn = (name: string) =>
       name.endsWith("*") ? device?.startsWith(name.slice(0, -1)) : name === device;
@@ -141,6 +108,7 @@ export function evaluate(
     const staysHere = values.every((name) => name === "lo" || (isOwn(name) && !isOnUplink));
     return staysHere ? isNegated : undefined;
   }
+  if (field !== "source" && field !== "destination") return undefined;
   if (values.every((value) => familyOf(value) !== familyOf(address))) return false;
   if (field === "source") return values.some((value) => includes(value, address)) !== isNegated;
   // Docker translates a container's calls to its own published ports.
@@ -151,15 +119,4 @@ function includes(value: string, address: string): boolean {
   const [from = "", to = from] = value.split("-");
   const [first, last] = [parsePrefix(from), parsePrefix(to)];
   return containsPrefix(first && last && { ...first, last: last.last }, parsePrefix(address));
-}
-
-/** Returns a match on addresses, or an unknown one for a named set or an irregular mask. */
-export function addressMatch(
-  field: "source" | "destination",
-  values: readonly string[],
-  isNegated: boolean,
-): NatMatch {
-  const isValid = (text: string) => parseIp(text.replace(/\/\d+$/, "")) !== undefined;
-  const areValid = values.every((value) => value.split("-").every(isValid));
-  return areValid ? { field, values, isNegated } : { field: "unknown" };
 }

@@ -1,7 +1,7 @@
-import { runNft } from "@ringwall/nftables";
 import { expect, it } from "vitest";
-import { findTranslation } from "./nat-rules.ts";
-import { readNftHooks } from "./nft-nat.ts";
+import { runNft } from "../driver/run-nft.ts";
+import { findTranslation } from "./follow-nat.ts";
+import { readNatHooks } from "./read-nat.ts";
 
 it.each([
   ["a target without a name", [{ xt: null }], "", []],
@@ -22,8 +22,10 @@ it.each([
   const listing = JSON.stringify({
     nftables: [{ chain }, { rule: { expr: [{ counter: {} }, ...target] } }],
   });
-  const hooks = await readNftHooks(
-    ["sh", "-c", 'echo "$0"; echo "$1" >&2', listing, warning],
+  const nft = ["sh", "-c", 'echo "$0"; echo "$1" >&2', listing, warning];
+  const { hooks } = await readNatHooks(
+    { nft, commandOf: () => ["false"], read: async () => undefined },
+    [],
     (command, args) => runNft(command, args),
   );
   const source = { address: "172.17.0.2", device: "docker0", isOnUplink: false };

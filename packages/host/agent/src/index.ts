@@ -76,6 +76,7 @@ export {
   KernelSupport,
   L4,
   listConnections,
+  MAX_DEPTH,
   type Match,
   managerOf,
   OtherFirewallWatcher,

@@ -121,3 +121,40 @@ test("looks up named sets and verdict maps", () => {
     expect(check(withRule([{ vmap: { key: INPUT, data: "@open" } }], map))).toMatch(verdict);
   }
 });
+
+/** The layout of Docker's nftables back end, whose chain for `virbr0` has these rules. */
+function dockerTable(...rules: object[][]): FirewallHook[] {
+  const own = "filter-forward-in__virbr0";
+  const byBridge = { vmap: { key: { meta: { key: "oifname" } }, data: "@bridges" } };
+  return nft(
+    "docker-bridges",
+    [["forward", byBridge], ...rules.map((rule): [string, ...object[]] => [own, ...rule])],
+    { map: { name: "bridges", elem: [["virbr0", { jump: { target: own } }]] } },
+  );
+}
+
+const DROP = { drop: null };
+const FROM_OUTSIDE = { match: { op: "!=", left: INPUT, right: "virbr0" } };
+const WITHIN = "-i virbr0 -o virbr0 -j DROP";
+
+test.each([
+  ["nftables", dockerTable([match(INPUT, "virbr0"), DROP], [DROP])],
+  ["nftables, on an internal network", dockerTable([FROM_OUTSIDE, DROP], [DROP])],
+  ["iptables", iptables("DROP", "FORWARD -j DOCKER-FORWARD", `DOCKER-FORWARD ${WITHIN}`)],
+  [
+    "iptables, on an internal network",
+    iptables("DROP", "FORWARD ! -s 192.168.122.0/24 -o virbr0 -j DROP", `FORWARD ${WITHIN}`),
+  ],
+  ["iptables, behind another drop", iptables("ACCEPT", "FORWARD -j DROP", `FORWARD ${WITHIN}`)],
+])("finds no fault in any firewall where Docker isolates containers with %s", (_, docker) => {
+  expect(check(docker)).toBe("ok");
+  expect(check([...docker, ...nft("own", [["forward", DROP]])])).toBe("ok");
+});
+
+test.each([
+  ["a network", dockerTable([match(INPUT, "virbr0"), { accept: null }], [DROP])],
+  ["an internal network", dockerTable([FROM_OUTSIDE, DROP], [{ accept: null }])],
+])("blames only the other firewall on %s of Docker without isolation", (_, docker) => {
+  expect(check(docker)).toBe("ok");
+  expect(check([...docker, ...iptables("DROP")])).toMatch(/^warn run `iptables [^\n]*$/);
+});

@@ -6,13 +6,17 @@ import {
   matchesInterface,
   normalizeCidr,
 } from "@ringwall/addresses";
-import { type FirewallHook, type Match, managerOf, readFirewalls } from "@ringwall/agent";
+import {
+  type FirewallHook,
+  MAX_DEPTH,
+  type Match,
+  managerOf,
+  readFirewalls,
+} from "@ringwall/agent";
 import { type InspectedNetwork, isGuestPort } from "@ringwall/host-network";
 import { type Check, listed, ok, warn } from "./check.ts";
 
 const SUBJECT = "bridge filtering";
-/** The kernel allows no deeper jumps in nftables. */
-const MAX_DEPTH = 16;
 
 /** The first packet of a call between two guests of a bridge. */
 interface Packet {
@@ -49,9 +53,13 @@ export function forwardChecks(
       );
       return known.length > 0 ? known : [{ bridge, family: "ip", subnet: undefined }];
     });
+  // No firewall is at fault on a bridge that is meant to isolate its guests, and a fix could undo that.
+  const wanted = packets.filter(
+    (packet) => !hooks.some((hook) => isDropped(hook, packet, "meant")),
+  );
   const drops = hooks.flatMap((hook) =>
-    packets
-      .filter((packet) => isDropped(hook, packet))
+    wanted
+      .filter((packet) => isDropped(hook, packet, "any"))
       .map((packet) => ({ ...packet, ...describe(hook) })),
   );
   if (drops.length === 0)
@@ -104,37 +112,32 @@ function describe(hook: FirewallHook): {
   };
 }
 
-function isDropped(hook: FirewallHook, packet: Packet): boolean {
+/** With `meant`, only the rules that isolate a bridge's guests count as drops. */
+function isDropped(hook: FirewallHook, packet: Packet, drops: "any" | "meant"): boolean {
   if (hook.family !== "inet" && hook.family !== packet.family) return false;
-  return (follow(hook, hook.chain, packet, 0) ?? hook.policy) === "drop";
-}
-
-/** Returns a chain's verdict, or undefined if the packet returns from it. */
-function follow(
-  hook: FirewallHook,
-  chain: string,
-  packet: Packet,
-  depth: number,
-): "accept" | "drop" | "isolate" | undefined {
-  if (depth > MAX_DEPTH) return undefined;
-  for (const { matches, action } of hook.chains.get(chain) ?? []) {
-    if (action.kind === "unknown" || action.kind === "translate") continue;
-    if (!matches.every((match) => holds(match, packet))) continue;
-    if ("chain" in action) {
-      const verdict = follow(hook, action.chain, packet, depth + 1);
-      if (verdict !== undefined || action.kind === "goto") return verdict;
-    } else if (action.kind === "return") return undefined;
-    else return action.kind === "drop" && isMeant(chain, matches) ? "isolate" : action.kind;
-  }
-  return undefined;
+  // Returns a chain's verdict, or undefined if the packet returns from it.
+  const follow = (chain: string, depth: number): "accept" | "drop" | undefined => {
+    for (const { matches, action } of depth > MAX_DEPTH ? [] : (hook.chains.get(chain) ?? [])) {
+      if (!matches.every((match) => holds(match, packet))) continue;
+      if ("chain" in action) {
+        const verdict = follow(action.chain, depth + 1);
+        if (verdict !== undefined || action.kind === "goto") return verdict;
+      } else if (action.kind === "return") return undefined;
+      else if (action.kind === "accept") return "accept";
+      else if (action.kind === "drop" && (drops === "any" || isMeant(chain, matches, packet)))
+        return "drop";
+    }
+    return undefined;
+  };
+  return (follow(hook.chain, 0) ?? (drops === "any" ? hook.policy : "accept")) === "drop";
 }
 
 /** True for a drop that is meant for the packets within a bridge, as Docker writes it for `icc=false`. */
-function isMeant(chain: string, matches: readonly Match[]): boolean {
+function isMeant(chain: string, matches: readonly Match[], { bridge }: Packet): boolean {
   const names = (field: Match["field"]) =>
     matches.some((each) => each.field === field && !each.isNegated);
-  // Docker's nftables back end has a chain for each bridge.
-  return names("input") && (names("output") || chain.startsWith("filter-forward-in__"));
+  // Docker's nftables back end has a chain for each bridge. For an internal network, the drop there names no interface.
+  return chain === `filter-forward-in__${bridge}` || (names("input") && names("output"));
 }
 
 /**

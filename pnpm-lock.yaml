@@ -422,9 +422,6 @@ importers:
       '@ringwall/files':
         specifier: workspace:*
         version: link:../../base/files
-      '@ringwall/flow-recorder':
-        specifier: workspace:*
-        version: link:../flow-recorder
       '@ringwall/host-network':
         specifier: workspace:*
         version: link:../host-network
@@ -512,9 +509,6 @@ importers:
       '@ringwall/files':
         specifier: workspace:*
         version: link:../../base/files
-      '@ringwall/flow-recorder':
-        specifier: workspace:*
-        version: link:../flow-recorder
       '@ringwall/host-network':
         specifier: workspace:*
         version: link:../host-network

@@ -1,4 +1,4 @@
-import { acceptedSockets } from "../../../packages/host/flow-recorder/src/index.ts";
+import { acceptedSockets } from "../../../packages/host/host-network/src/index.ts";
 import { runIn } from "./packet-probes.ts";
 
 /** Lists the accepted sockets of a namespace, as an agent that runs in it does. */

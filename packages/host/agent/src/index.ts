@@ -3,16 +3,13 @@ export { removeDnsTable } from "@ringwall/domain-names";
 export {
   type BoundGuest,
   type BoundGuests,
-  countConnections,
   createFlowSource,
   createGuestFlowSource,
-  evaluateFlows,
   FleetNetworkFile,
   FlowJournal,
   GuestFlowRecorder,
   GuestFlowTable,
   KernelFlowTable,
-  parsePrefixes,
   removeFlowTables,
 } from "@ringwall/flow-recorder";
 export type { Locality } from "@ringwall/guest-tables";
@@ -26,6 +23,7 @@ export {
   parseAnySource,
   parseRoutedPool,
 } from "@ringwall/guest-tables";
+export { countConnections } from "@ringwall/host-network";
 export type {
   BackendResult,
   CounterReading,
@@ -68,6 +66,7 @@ export {
   type Connection,
   Conntrack,
   describeChain,
+  evaluateFlows,
   type FirewallHook,
   findBlockedTraffic,
   formatAlwaysAccept,
@@ -84,6 +83,7 @@ export {
   parseAlwaysSend,
   parseIptables,
   parseNft,
+  parsePrefixes,
   readFirewalls,
   requireNftables,
 } from "@ringwall/nftables";

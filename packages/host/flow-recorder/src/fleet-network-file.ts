@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import { frame, replaceFile } from "@ringwall/files";
+import { parsePrefixes } from "@ringwall/nftables";
 import { readJournalFile } from "./journal/journal-file.ts";
-import { parsePrefixes } from "./parse-prefixes.ts";
 
 const MAGIC = "RWFNETS1";
 

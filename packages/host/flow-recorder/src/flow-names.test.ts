@@ -1,4 +1,5 @@
 import { create, toBinary } from "@bufbuild/protobuf";
+import { evaluateFlows } from "@ringwall/nftables";
 import {
   FlowPageSchema,
   FlowVerdict,
@@ -9,7 +10,6 @@ import {
   WorkloadPolicySchema,
 } from "@ringwall/wire";
 import { beforeEach, expect, it } from "vitest";
-import { evaluateFlows } from "./evaluate-flows.ts";
 import { attachNames } from "./flow-names.ts";
 import { DAY_S, DayPage, keysOf } from "./journal/day-page.ts";
 import { dayReport } from "./journal/day-report.ts";

@@ -1,8 +1,8 @@
 import { messageOf } from "@ringwall/basics";
 import type { AlwaysAccept } from "@ringwall/nftables";
+import { evaluateFlows } from "@ringwall/nftables";
 import { ownRoutes } from "@ringwall/rendered";
 import { FlowGapKind, type FlowPage, type ProtocolPorts, RuleDirection } from "@ringwall/wire";
-import { evaluateFlows } from "./evaluate-flows.ts";
 import type { FleetNetworkFile } from "./fleet-network-file.ts";
 import { type DirectionSource, FlowCollector } from "./flow-collector.ts";
 import type { InstalledPolicy } from "./installed-policy.ts";

@@ -1,5 +1,5 @@
+import type { FlowEvaluation } from "@ringwall/nftables";
 import { FlowAnswer, FlowVerdict } from "@ringwall/wire";
-import type { FlowEvaluation } from "./evaluate-flows.ts";
 import { DayPage, type ObservedFlow } from "./journal/day-page.ts";
 import { type FlowKey, formatFlowKey, type Redirects } from "./tables/parse-flow-table.ts";
 

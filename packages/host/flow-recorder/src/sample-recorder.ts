@@ -1,5 +1,5 @@
+import { evaluateFlows } from "@ringwall/nftables";
 import { RuleDirection } from "@ringwall/wire";
-import { evaluateFlows } from "./evaluate-flows.ts";
 import type { FlowRecorderDeps } from "./flow-recorder.ts";
 import type { InstalledPolicy } from "./installed-policy.ts";
 import { DAY_S, dayOf, keysOf } from "./journal/day-page.ts";

@@ -13,6 +13,15 @@ export { watchNetwork } from "./events/network-monitor.ts";
 export { watchNewLinks } from "./events/watch-new-links.ts";
 export { isGuestPort, type Link, listLinks, PORT_KINDS } from "./links.ts";
 export { listAllRoutes } from "./list-routes.ts";
+export {
+  type AcceptedSocket,
+  acceptedSockets,
+  balancedUdpPorts,
+  countConnections,
+  listeningPorts,
+  type ReadProc,
+  socketOwners,
+} from "./listening-ports.ts";
 export { readLocalRoutes } from "./local-routes.ts";
 export { listForwarding, listNeighbours, type Solicitation, solicit } from "./neighbours.ts";
 export {

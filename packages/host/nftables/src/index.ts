@@ -7,6 +7,19 @@ export * from "./driver/refusal-classifier.ts";
 export { type NftRun, runNft } from "./driver/run-nft.ts";
 export * from "./driver/table-driver.ts";
 export { adaptVerdictMaps } from "./driver/verdict-maps.ts";
+export {
+  type EvaluatedFlow,
+  evaluateFlows,
+  type FlowEvaluation,
+  type FlowKey,
+} from "./flows/evaluate-flows.ts";
+export { parsePrefixes } from "./flows/parse-prefixes.ts";
+export {
+  createSourceAggregator,
+  disjointNets,
+  maskAddress,
+  nearNets,
+} from "./flows/source-aggregation.ts";
 export type { Casualty } from "./kernel/kernel-options.ts";
 export { KernelSupport } from "./kernel/kernel-support.ts";
 export { readGeneration, requireNftables } from "./netlink/requests.ts";

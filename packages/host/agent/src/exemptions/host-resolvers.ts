@@ -1,8 +1,7 @@
 /** The resolvers to which the host's programs send their DNS queries. */
 import { existsSync } from "node:fs";
 import { MAX_RESOLVERS } from "@ringwall/domain-names";
-import { listeningPorts } from "@ringwall/flow-recorder";
-import { interfaceAddresses } from "@ringwall/host-network";
+import { interfaceAddresses, listeningPorts } from "@ringwall/host-network";
 import type { LinkResolvers } from "../names/link-resolvers.ts";
 import { linkAddresses, RESOLV_CONF, RESOLVED_CONF, readNameservers } from "../names/resolvers.ts";
 import { isLoopback } from "./ssh-ports.ts";

@@ -1,9 +1,9 @@
 import { addressBits } from "@ringwall/addresses";
 import type { Direction } from "@ringwall/nftables";
+import { createSourceAggregator } from "@ringwall/nftables";
 import { GROUP_DESTINATIONS } from "../tables/outbound-layout.ts";
 import type { FlowKey } from "../tables/parse-flow-table.ts";
 import { type KernelFlowTableOptions, RecordingTable } from "../tables/recording-table.ts";
-import { createSourceAggregator } from "../tables/source-aggregation.ts";
 import { GUEST_FLOW_LAYOUT } from "./guest-layout.ts";
 import { type Excess, type GuestReading, parseGuestTable } from "./parse-guest-table.ts";
 

@@ -1,7 +1,7 @@
 import { create } from "@bufbuild/protobuf";
 import type { Direction } from "@ringwall/nftables";
+import { evaluateFlows } from "@ringwall/nftables";
 import { type FlowPage, GuestRunSchema, RuleDirection } from "@ringwall/wire";
-import { evaluateFlows } from "../evaluate-flows.ts";
 import type { InstalledPolicy } from "../installed-policy.ts";
 import { DayPage, dayOf, keysOf } from "../journal/day-page.ts";
 import { type DayReport, dayReport } from "../journal/day-report.ts";

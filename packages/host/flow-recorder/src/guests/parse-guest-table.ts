@@ -1,6 +1,6 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import type { LiveTable } from "@ringwall/nftables";
-import { DIRECTIONS, type Direction } from "@ringwall/nftables";
+import { DIRECTIONS, type Direction, maskAddress } from "@ringwall/nftables";
 import {
   addEntry,
   type FlowKey,
@@ -10,7 +10,6 @@ import {
   parseListing,
 } from "../tables/parse-flow-table.ts";
 import { FAMILIES, FLOW_TIMEOUT_S } from "../tables/recording-layout.ts";
-import { maskAddress } from "../tables/source-aggregation.ts";
 import { type FlowSet, guestSets } from "./guest-layout.ts";
 
 /** The key of the entry that counts an address's unrecorded connections. No flow has length 0. */

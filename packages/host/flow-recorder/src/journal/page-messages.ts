@@ -1,5 +1,6 @@
 import { create } from "@bufbuild/protobuf";
 import { bytesOfIp, formatIp, ipOfBytes, parseIp } from "@ringwall/addresses";
+import type { FlowEvaluation } from "@ringwall/nftables";
 import {
   EnforcementMode,
   type Flow,
@@ -11,7 +12,6 @@ import {
   FlowVerdict,
   fromHex,
 } from "@ringwall/wire";
-import type { FlowEvaluation } from "../evaluate-flows.ts";
 import type { InstalledPolicy } from "../installed-policy.ts";
 import type { FlowKey } from "../tables/parse-flow-table.ts";
 import { DayPage, nameBytes, type ObservedFlow, type RecordingGap } from "./day-page.ts";

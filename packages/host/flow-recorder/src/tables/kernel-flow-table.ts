@@ -1,12 +1,18 @@
+import { balancedUdpPorts, listeningPorts } from "@ringwall/host-network";
 import type { LiveTable } from "@ringwall/nftables";
-import { connectionOf, FIRST_EPHEMERAL_PORT, inboundFlowOf, L4 } from "@ringwall/nftables";
+import {
+  connectionOf,
+  createSourceAggregator,
+  FIRST_EPHEMERAL_PORT,
+  inboundFlowOf,
+  L4,
+} from "@ringwall/nftables";
 import type { OpenFlow } from "../journal/flow-journal.ts";
 import {
   INBOUND_LAYOUT,
   INBOUND_LAYOUT_ON_NODE,
   INBOUND_LAYOUT_WITH_GUESTS,
 } from "./inbound-layout.ts";
-import { balancedUdpPorts, listeningPorts } from "./listening-ports.ts";
 import {
   type FlowKey,
   type FlowTableReading,
@@ -15,7 +21,6 @@ import {
   parseFlowTable,
 } from "./parse-flow-table.ts";
 import { type KernelFlowTableOptions, RecordingTable } from "./recording-table.ts";
-import { createSourceAggregator } from "./source-aggregation.ts";
 
 /** Creates and reads the kernel's table of inbound flows, and lists open connections. */
 export class KernelFlowTable extends RecordingTable {

@@ -1,20 +1,21 @@
 import { create } from "@bufbuild/protobuf";
 import { addressBits } from "@ringwall/addresses";
+import { listeningPorts, socketOwners } from "@ringwall/host-network";
 import {
   type AgentTraffic,
   type AlwaysAccept,
   agentExemptions,
   agentTrafficMatches,
+  createSourceAggregator,
   DNS,
   ESSENTIAL_OUTBOUND,
+  evaluateFlows,
   L4,
   type LiveTable,
   sentMatches,
 } from "@ringwall/nftables";
 import { FlowVerdict, RuleDirection, WorkloadPolicySchema } from "@ringwall/wire";
-import { evaluateFlows } from "../evaluate-flows.ts";
 import type { OpenFlow } from "../journal/flow-journal.ts";
-import { listeningPorts, socketOwners } from "./listening-ports.ts";
 import { type OutboundConnection, outboundConnectionOf } from "./outbound-connections.ts";
 import {
   FAR_HOSTS_SIZE,
@@ -30,7 +31,6 @@ import {
 } from "./parse-flow-table.ts";
 import { FLOW_SET_SIZE } from "./recording-layout.ts";
 import { type KernelFlowTableOptions, RecordingTable } from "./recording-table.ts";
-import { createSourceAggregator } from "./source-aggregation.ts";
 
 const DNS_PORT = 53;
 const NO_RULES = create(WorkloadPolicySchema);

@@ -1,20 +1,10 @@
-import type { LiveTable } from "@ringwall/nftables";
+import type { FlowKey, LiveTable } from "@ringwall/nftables";
 import { isJsonObject } from "@ringwall/nftables";
 import { flowSetNames, OPEN_UDP_SET, PUBLISHED_SET, SOCKET_CHAIN } from "./inbound-layout.ts";
 import { answerSets, type DestinationSets, destinationSets } from "./outbound-layout.ts";
 import { FAMILIES, FLOW_TIMEOUT_S, LOST, markersOf } from "./recording-layout.ts";
 
-/** The key of an observed flow: the remote prefix, the protocol and the destination port. */
-export interface FlowKey {
-  /** The canonical remote address (outbound, the destination), or the first address of its prefix. */
-  readonly source: string;
-  /** Prefix length: 32 or 128, or less for an aggregated source. */
-  readonly length: number;
-  /** IP protocol number. */
-  readonly protocol: number;
-  /** 0 if the protocol has no ports. */
-  readonly port: number;
-}
+export type { FlowKey };
 
 /** A flow entry in the kernel's flow table. */
 export interface FlowTableEntry extends FlowKey {

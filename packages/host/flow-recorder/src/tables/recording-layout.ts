@@ -3,13 +3,14 @@ import { AGGREGATE_PREFIX_LENGTH } from "@ringwall/addresses";
 import {
   type Chain,
   type DynamicSet,
+  disjointNets,
   L4,
   type LiveTable,
+  nearNets,
   PORT_L4,
   SetElements,
   type Table,
 } from "@ringwall/nftables";
-import { disjointNets, nearNets } from "./source-aggregation.ts";
 
 /** Capacity of each flow set. */
 export const FLOW_SET_SIZE = 16_384;

@@ -1,4 +1,5 @@
 import { AgentError } from "@ringwall/basics";
+import type { ReadProc } from "@ringwall/host-network";
 import { readRoutableAddresses } from "@ringwall/host-network";
 import {
   type Connection,
@@ -19,7 +20,6 @@ import {
 import type { FleetNetworkFile } from "../fleet-network-file.ts";
 import type { FlowNames } from "../flow-names.ts";
 import type { OpenFlow } from "../journal/flow-journal.ts";
-import type { ReadProc } from "./listening-ports.ts";
 import type { FlowTableReading } from "./parse-flow-table.ts";
 import {
   buildTable,

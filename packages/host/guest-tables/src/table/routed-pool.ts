@@ -1,9 +1,15 @@
 /** Keeps the source addresses of a host's containers in their calls to the fleet (`--routed`). */
 import { containsCidr } from "@ringwall/addresses";
 import { AgentError } from "@ringwall/basics";
-import { parsePrefixes } from "@ringwall/flow-recorder";
 import { SET_KINDS } from "@ringwall/host-table";
-import { baseChain, familyOf, GUEST_HOOKS, peerCover, type Table } from "@ringwall/nftables";
+import {
+  baseChain,
+  familyOf,
+  GUEST_HOOKS,
+  parsePrefixes,
+  peerCover,
+  type Table,
+} from "@ringwall/nftables";
 import { peerSet } from "@ringwall/rendered";
 import { memoize } from "@ringwall/wire";
 

@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import { AgentError } from "@ringwall/basics";
 import type { NameLearner } from "@ringwall/domain-names";
-import { acceptedSockets } from "@ringwall/flow-recorder";
+import { acceptedSockets } from "@ringwall/host-network";
 import type { AgentTraffic, AlwaysAccept } from "@ringwall/nftables";
 import type { CompileOptions } from "../table/compile-options.ts";
 import type { EnforcementBackend } from "./backend.ts";

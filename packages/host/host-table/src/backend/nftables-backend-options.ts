@@ -1,5 +1,5 @@
 import type { NameLearner } from "@ringwall/domain-names";
-import type { AcceptedSocket } from "@ringwall/flow-recorder";
+import type { AcceptedSocket } from "@ringwall/host-network";
 import type { Conntrack } from "@ringwall/nftables";
 import type { HostGuests } from "../connections/host-rules.ts";
 import type { CompileOptions } from "../table/compile-options.ts";

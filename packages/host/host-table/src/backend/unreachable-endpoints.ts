@@ -1,4 +1,4 @@
-import { listeningPorts } from "@ringwall/flow-recorder";
+import { listeningPorts } from "@ringwall/host-network";
 import type { KernelSupport, Table } from "@ringwall/nftables";
 import type { Endpoint } from "@ringwall/routes";
 

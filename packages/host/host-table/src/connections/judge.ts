@@ -1,7 +1,12 @@
 /** Decides which open connections a table's rules deny. The README lists the cases. */
 import { addressBits } from "@ringwall/addresses";
-import { type EvaluatedFlow, evaluateFlows, type FlowEvaluation } from "@ringwall/flow-recorder";
-import { type AlwaysAccept, L4 } from "@ringwall/nftables";
+import {
+  type AlwaysAccept,
+  type EvaluatedFlow,
+  evaluateFlows,
+  type FlowEvaluation,
+  L4,
+} from "@ringwall/nftables";
 import {
   type BodyRule,
   bodyRules,

@@ -1,5 +1,5 @@
 /** Lists a host's open connections in their true direction, which conntrack does not always know. */
-import type { AcceptedSocket } from "@ringwall/flow-recorder";
+import type { AcceptedSocket } from "@ringwall/host-network";
 import {
   CONNTRACK_STATUS,
   type Conntrack,

@@ -1,6 +1,10 @@
 import { create, type MessageInitShape } from "@bufbuild/protobuf";
-import { evaluateFlows } from "@ringwall/flow-recorder";
-import { formatTransaction, parseAlwaysAccept, parseAlwaysSend } from "@ringwall/nftables";
+import {
+  evaluateFlows,
+  formatTransaction,
+  parseAlwaysAccept,
+  parseAlwaysSend,
+} from "@ringwall/nftables";
 import { bodyDigest, canonical } from "@ringwall/rendered";
 import {
   EnforcementMode,

@@ -7,8 +7,8 @@ import {
   packetCidr,
   parseIp,
 } from "@ringwall/addresses";
-import { peerCover } from "@ringwall/nftables";
-import { findOverlap, parseRange } from "../ranges.ts";
+import { peerCover } from "../rules/peer-cover.ts";
+import { findOverlap, parseRange } from "./ranges.ts";
 
 /**
  * Returns the near networks by family, as disjoint prefixes and addresses: the ranges that the

@@ -5,8 +5,6 @@ import {
   isIpv6,
   rangeOf,
 } from "@ringwall/addresses";
-import type { SetElements } from "@ringwall/nftables";
-import { type AlwaysAccept, L4, peerCover, trafficOf } from "@ringwall/nftables";
 import {
   appliesTo,
   type BodyRule,
@@ -33,9 +31,24 @@ import {
   RuleDirection,
   RuleTier,
 } from "@ringwall/wire";
+import { type AlwaysAccept, trafficOf } from "../rules/always-accept.ts";
+import { L4 } from "../rules/l4-protocol.ts";
+import { peerCover } from "../rules/peer-cover.ts";
+import type { SetElements } from "../table/set-elements.ts";
 import { addressToInteger, findOverlap, parseRange } from "./ranges.ts";
-import type { FlowKey } from "./tables/parse-flow-table.ts";
-import { createSourceAggregator } from "./tables/source-aggregation.ts";
+import { createSourceAggregator } from "./source-aggregation.ts";
+
+/** The key of an observed flow: the remote prefix, the protocol and the destination port. */
+export interface FlowKey {
+  /** The canonical remote address (outbound, the destination), or the first address of its prefix. */
+  readonly source: string;
+  /** Prefix length: 32 or 128, or less for an aggregated source. */
+  readonly length: number;
+  /** IP protocol number. */
+  readonly protocol: number;
+  /** 0 if the protocol has no ports. */
+  readonly port: number;
+}
 
 /** A policy's verdict on a flow, regardless of the enforcement mode. */
 export interface FlowEvaluation {

@@ -1,7 +1,7 @@
 import { create } from "@bufbuild/protobuf";
-import { parseAlwaysAccept, trafficOf } from "@ringwall/nftables";
 import { FlowVerdict, Protocol, RuleDirection, WorkloadPolicySchema } from "@ringwall/wire";
 import { describe, expect, it } from "vitest";
+import { parseAlwaysAccept, trafficOf } from "../rules/always-accept.ts";
 import { evaluateFlows } from "./evaluate-flows.ts";
 
 const range = { $typeName: "ringwall.v1.PortRange", start: 80, end: 90 } as const;

@@ -9,6 +9,7 @@ import {
   createFlowSource,
   createGuestFlowSource,
   type EnforcementBackend,
+  EngineSurvey,
   FileStore,
   FleetNetworkFile,
   findExemptCalls,
@@ -56,6 +57,8 @@ export interface BootDeps extends Pick<BackendDeps, "ownHostCalls"> {
   readonly runtimeDirectory: string;
   /** True on a Kubernetes node. */
   readonly isNode: boolean;
+  /** The prefixes of `--routed`. */
+  readonly routedPool: readonly string[];
   /** True once the process has connected to NATS. */
   readonly isConnected: () => boolean;
   /** Aborts when the process stops. */
@@ -71,13 +74,20 @@ export async function bootAgents(
   let { guests } = deps;
   await nats.useResolvers(exemptions.resolvers);
   const { alwaysAccept, seenResolvers } = exemptions;
+  const warn = (message: string) => log.warn({}, message);
+  const engines =
+    own.backend === "nftables" && !deps.isNode
+      ? new EngineSurvey({ nft: own.nft, pool: deps.routedPool, warn })
+      : undefined;
+  await engines?.refresh();
   const parts = {
     ...(await readBackendOptions(own, workloads)),
     ...exemptions.current,
     alwaysAccept,
     checker: nftChecker(own.nft),
     agent: nats.traffic,
-    warn: (message: string) => log.warn({}, message),
+    warn,
+    engines,
     hasGuests: guests !== undefined,
     guestAddresses: () => guests?.enforcer.table?.bindings.keys() ?? [],
     ownAddresses: createOwnAddressReader(own),
@@ -112,6 +122,7 @@ export async function bootAgents(
     hasGuests: parts.hasGuests,
     isNode: parts.isNode,
     exemptCalls: parts.exemptCalls,
+    engines,
     names,
     nft: [own.nft],
     exact: parsePrefixes(own.flowExact),

@@ -220,6 +220,7 @@ export class AgentProcess {
     await bootAgents(workloads, {
       own,
       isNode,
+      routedPool: guestOptions?.routedPool ?? [],
       runtime: this.#runtime,
       guests: this.#guests,
       ownHostCalls: () => this.#guestBackend?.ownHostCalls,

@@ -41,6 +41,7 @@ export {
   type CompileOptions,
   compileNftables,
   createBackend,
+  EngineSurvey,
   FileBackend,
   type FileBackendOptions,
   MODE_COMMENTS,

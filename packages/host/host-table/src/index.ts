@@ -23,6 +23,7 @@ export { findUnreachableEndpoint } from "./backend/unreachable-endpoints.ts";
 export { ConnectionEnder } from "./connections/connection-ender.ts";
 export type { Check, ConnectionRules, Filter } from "./connections/connection-rules.ts";
 export { narrows, releases } from "./connections/narrowing.ts";
+export { EngineSurvey } from "./direct/engine-survey.ts";
 export {
   connectionEnd,
   DENIAL_KINDS,

@@ -6,6 +6,7 @@ import {
   baseChain,
   type Chain,
   DIALLED_PORT,
+  DIRECT_CALL,
   deferServiceCalls,
   ESSENTIAL_TRAFFIC,
   L4,
@@ -47,6 +48,9 @@ export const SOCKET_CHAIN = "udp_sockets";
 /** Every TCP and UDP port fits, so the sets of ports never lose an entry. */
 const PORT_SET_SIZE = 2 * 65_536;
 
+const WITH_PORTS = `meta l4proto { ${L4.tcp}, ${L4.udp} }`;
+const ANSWER = "tcp flags & (syn | ack) == (syn | ack) ";
+
 const DISTANCES = ["near", "far"] as const;
 
 /** Names of the sets of one family and distance. */
@@ -57,6 +61,8 @@ export function flowSetNames(distance: (typeof DISTANCES)[number], family: strin
     other: of("other"),
     answered: of("answered"),
     redirected: of("redirected"),
+    direct: of("direct"),
+    directAnswered: of("direct_answered"),
   };
 }
 
@@ -94,7 +100,6 @@ function portSets(): LayoutSet[] {
  * does not bypass later tables.
  */
 function recordingChains(): Chain[] {
-  const withPorts = `meta l4proto { ${L4.tcp}, ${L4.udp} }`;
   return FAMILIES.flatMap(({ id, ip, mask }) =>
     DISTANCES.flatMap((distance) => {
       const { ports, other, answered, redirected } = flowSetNames(distance, id);
@@ -109,7 +114,7 @@ function recordingChains(): Chain[] {
             (protocol) =>
               `${REDIRECTED_HERE} meta l4proto ${protocol} update @${redirected} { ${address("saddr")} . meta l4proto . th dport . ${DIALLED_PORT} } accept`,
           ),
-          `${withPorts} update @${ports} { ${address("saddr")} . meta l4proto . th dport } accept`,
+          `${WITH_PORTS} update @${ports} { ${address("saddr")} . meta l4proto . th dport } accept`,
           `meta l4proto != { ${L4.tcp}, ${L4.udp} } update @${other} { ${address("saddr")} . meta l4proto } accept`,
           COUNT_LOST,
         ]),
@@ -136,11 +141,14 @@ function recordingChains(): Chain[] {
   );
 }
 
+/** Returns rules instead of a verdict map: see `declaration` in @ringwall/nftables. */
+function byFamily(target: string, match = ""): string[] {
+  return FAMILIES.map(
+    ({ id, nfproto }) => `${match}meta nfproto ${nfproto} goto ${target}_near${id}`,
+  );
+}
+
 function hookChains(): Chain[] {
-  // Rules instead of a verdict map: see `declaration` in @ringwall/nftables.
-  const byFamily = (target: string, match = "") =>
-    FAMILIES.map(({ id, nfproto }) => `${match}meta nfproto ${nfproto} goto ${target}_near${id}`);
-  const answer = "tcp flags & (syn | ack) == (syn | ack) ";
   return [
     regularChain(SOCKET_CHAIN, []),
     regularChain(
@@ -160,7 +168,7 @@ function hookChains(): Chain[] {
     baseChain(
       "output",
       { hook: "output", priority: "filter + 1" },
-      byFamily("to", `${answer}oif != "lo" `),
+      byFamily("to", `${ANSWER}oif != "lo" `),
     ),
     ADDRESSED_CHAIN,
     baseChain("forward", { hook: "forward", priority: "filter - 1" }, [
@@ -169,7 +177,7 @@ function hookChains(): Chain[] {
           `ct state new ${ADDRESSED_HERE} meta l4proto ${protocol} update @${PUBLISHED_SET} { meta l4proto . ${DIALLED_PORT} }`,
       ),
       ...byFamily("from_published", `ct state new ${ADDRESSED_HERE} `),
-      ...byFamily("to_published", `${ADDRESSED_HERE} ${answer}`),
+      ...byFamily("to_published", `${ADDRESSED_HERE} ${ANSWER}`),
     ]),
   ];
 }
@@ -207,7 +215,7 @@ const EXEMPT_LABELS = new Map([
   ["forward", LEFT_TO_GUEST],
 ]);
 
-const withContainers: RecordingLayout = extendLayout(
+const WITH_CONTAINERS: RecordingLayout = extendLayout(
   WITH_GUESTS,
   WITH_GUESTS.chains.map((chain) => {
     const label = EXEMPT_LABELS.get(chain.name);
@@ -229,6 +237,53 @@ const ON_NODE: RecordingLayout = {
   retiredChains: [ADDRESSED_CHAIN.name],
 };
 
-export const INBOUND_LAYOUT: RecordingLayout = { ...PLAIN, withContainers };
-export const INBOUND_LAYOUT_WITH_GUESTS: RecordingLayout = { ...WITH_GUESTS, withContainers };
+/** The sets and chains for direct calls. Their keys end in the container's address, by which the agent finds the published port. */
+const DIRECT_PARTS = FAMILIES.flatMap(({ id, ip, mask }) =>
+  DISTANCES.flatMap((distance) => {
+    const { direct, directAnswered } = flowSetNames(distance, id);
+    const flags = `size ${FLOW_SET_SIZE}; ${EXPIRING} counter;`;
+    const part = (set: string, chain: string, caller: string, port: string, callee: string) => ({
+      set: dynamicSet(set, `typeof ${ip} saddr . meta l4proto . th dport . ${ip} daddr; ${flags}`),
+      chain: regularChain(`${chain}_${distance}${id}`, [
+        ...(distance === "near" ? [`${ip} ${caller} != @near${id} goto ${chain}_far${id}`] : []),
+        `update @${set} { ${ip} ${caller}${distance === "near" ? "" : ` & ${mask}`} . meta l4proto . th ${port} . ${ip} ${callee} } accept`,
+        COUNT_LOST,
+      ]),
+    });
+    return [
+      part(direct, "from_direct", "saddr", "dport", "daddr"),
+      part(directAnswered, "to_direct", "daddr", "sport", "saddr"),
+    ];
+  }),
+);
+
+/** Adds the recording of direct calls. A live table of `base`, or of one of `others`, is upgraded in place. */
+function withDirectCalls(base: RecordingLayout, ...others: RecordingLayout[]): RecordingLayout {
+  const direct = regularChain("direct", [
+    ...byFamily("from_direct", `ct state new ${WITH_PORTS} `),
+    ...byFamily("to_direct", ANSWER),
+  ]);
+  const toDirect = `${DIRECT_CALL.match} goto ${direct.name}`;
+  const chains = base.chains.map((chain) =>
+    chain.name === "forward" ? { ...chain, rules: [...chain.rules, toDirect] } : chain,
+  );
+  const layout = extendLayout(
+    base,
+    [...DIRECT_PARTS.map(({ chain }) => chain), direct, ...chains],
+    [...base.sets, ...DIRECT_PARTS.map(({ set }) => set)],
+  );
+  const all = [layout, ...others.map((each) => extendLayout(each, []))];
+  return {
+    ...layout,
+    formerHash: base.hash,
+    upgradesFrom: all.flatMap(({ upgradesFrom = [] }) => upgradesFrom),
+  };
+}
+
+const plain = withDirectCalls(PLAIN);
+const withGuests = withDirectCalls(WITH_GUESTS, plain);
+const withContainers = withDirectCalls(WITH_CONTAINERS, plain, withGuests);
+
+export const INBOUND_LAYOUT: RecordingLayout = { ...plain, withContainers };
+export const INBOUND_LAYOUT_WITH_GUESTS: RecordingLayout = { ...withGuests, withContainers };
 export const INBOUND_LAYOUT_ON_NODE: RecordingLayout = { ...ON_NODE, withContainers };

@@ -3,11 +3,15 @@ import type { LiveTable } from "@ringwall/nftables";
 import {
   connectionOf,
   createSourceAggregator,
+  DIRECT_CALL,
   FIRST_EPHEMERAL_PORT,
+  hasLabel,
   inboundFlowOf,
   L4,
+  LEFT_TO_GUEST,
 } from "@ringwall/nftables";
 import type { OpenFlow } from "../journal/flow-journal.ts";
+import { DirectFlows } from "./direct-flows.ts";
 import {
   INBOUND_LAYOUT,
   INBOUND_LAYOUT_ON_NODE,
@@ -24,6 +28,8 @@ import { type KernelFlowTableOptions, RecordingTable } from "./recording-table.t
 
 /** Creates and reads the kernel's table of inbound flows, and lists open connections. */
 export class KernelFlowTable extends RecordingTable {
+  readonly #direct = new DirectFlows((target) => this.options.engines?.publishedPortOf(target));
+
   constructor(options: KernelFlowTableOptions) {
     const withGuests = options.isNode ? INBOUND_LAYOUT_ON_NODE : INBOUND_LAYOUT_WITH_GUESTS;
     super(options, options.hasGuests ? withGuests : INBOUND_LAYOUT);
@@ -39,22 +45,33 @@ export class KernelFlowTable extends RecordingTable {
     const found = new Map<string, OpenFlow>();
     const listening = await listeningPorts(this.options.readProc);
     const local = this.localAddresses();
+    const count = (source: string, protocol: number, port: number) => {
+      const key = { ...shorten(source), protocol, port };
+      const id = formatFlowKey(key);
+      found.set(id, { ...key, count: (found.get(id)?.count ?? 0) + 1 });
+    };
     await this.scanOpenConnections((entry) => {
+      if (hasLabel(entry, DIRECT_CALL) && !hasLabel(entry, LEFT_TO_GUEST)) {
+        const { caller, callee: address, protocol, port } = connectionOf(entry);
+        return count(
+          caller,
+          protocol,
+          this.options.engines?.publishedPortOf({ address, protocol, port }) ?? port,
+        );
+      }
       const flow = inboundFlowOf(entry, local, listening.tcp);
       if (flow === undefined || isExempt?.(connectionOf(entry))) return;
       const { source, port } = flow;
       const protocol = flow.protocol === "tcp" ? "tcp" : "udp";
       if (port >= FIRST_EPHEMERAL_PORT && !listening[protocol].has(port)) return;
-      const key = { ...shorten(source), protocol: L4[protocol], port };
-      const id = formatFlowKey(key);
-      found.set(id, { ...key, count: (found.get(id)?.count ?? 0) + 1 });
+      count(source, L4[protocol], port);
     });
     return [...found.values()];
   }
 
   /** Adds what only /proc knows. Listing sockets is slow on a busy host, so it is done only when a flow needs it. */
   protected override async parse(live: LiveTable): Promise<FlowTableReading> {
-    const reading = parseFlowTable(live);
+    const reading = this.#direct.addTo(parseFlowTable(live), live);
     const { readProc } = this.options;
     const texts = (protocol: number, ports: Iterable<number>) =>
       Array.from(ports, (port) => formatPortKey({ protocol, port }));

@@ -187,7 +187,8 @@ function readPorts(members: readonly unknown[] = []): ReadonlyMap<string, number
   );
 }
 
-function parseEntry(member: unknown, length: number): readonly FlowTableEntry[] {
+/** Returns the flow of a set element whose key begins with the source, the protocol and the port. */
+export function parseEntry(member: unknown, length: number): readonly FlowTableEntry[] {
   const [[source, protocol, port = 0], { packets, idleS }] = parseElement(member);
   // With -n, nft prints protocols as numbers.
   if (typeof source !== "string" || typeof protocol !== "number") return [];

@@ -73,6 +73,8 @@ export interface RecordingLayout {
   readonly chains: readonly Chain[];
   /** A live table with another hash is recreated, unless `upgradesFrom` has that hash. */
   readonly hash: string;
+  /** The hash that the layout for the same kind of host had in the last release, if it differs. */
+  readonly formerHash?: string;
   /** Replaces the empty chain of the same name, if the kernel supports its rules. */
   readonly optional?: Chain;
   /** Layouts that a kernel may still have, and whose sets this one declares unchanged, with their numbers of rules and base chains. */

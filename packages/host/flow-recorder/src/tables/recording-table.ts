@@ -20,6 +20,7 @@ import {
 import type { FleetNetworkFile } from "../fleet-network-file.ts";
 import type { FlowNames } from "../flow-names.ts";
 import type { OpenFlow } from "../journal/flow-journal.ts";
+import type { PublishedPortOf } from "./direct-flows.ts";
 import type { FlowTableReading } from "./parse-flow-table.ts";
 import {
   buildTable,
@@ -65,6 +66,8 @@ export interface KernelFlowTableOptions {
    * decide. Those are not the host's flows.
    */
   readonly exemptCalls?: () => ((call: Connection) => boolean) | undefined;
+  /** Knows the ports under which direct calls to containers count. Default: the dialled ones. */
+  readonly engines?: { readonly publishedPortOf: PublishedPortOf } | undefined;
   /** Names the destinations of outbound flows. Default: flows have no names. */
   readonly names?: FlowNames | undefined;
 }
@@ -208,7 +211,8 @@ export abstract class RecordingTable<Reading = FlowTableReading, Open = OpenFlow
     // The sets for names stay, because they may hold flows.
     this.hasNames ||=
       this.#plainLayout.withNames?.sets.every(({ name }) => before.members.has(name)) === true;
-    this.#hasContainers ||= hashOf(before) === this.#plainLayout.withContainers?.hash;
+    const { hash, formerHash = hash } = this.#plainLayout.withContainers ?? {};
+    this.#hasContainers ||= [hash, formerHash].includes(hashOf(before));
     const isUpgrade = isUpgradable(this.#layout, before);
     if (!isUpgrade && !this.#isCurrent(before)) return false;
     const table = isUpgrade

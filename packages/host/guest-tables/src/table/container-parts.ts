@@ -42,7 +42,10 @@ export function containerParts(
   const hadParts = before?.addressSets.some(({ name }) => name === PUBLISHED_SETS.ip) === true;
   const listed = enginePorts(source.engine);
   const published = listed.filter(({ address }) => bindings.get(address)?.isClosed);
-  if (!hadParts && listed.length + bridges.resolvers.length === 0)
+  const enforced = source.engine
+    ? [...bindings].flatMap(([address, { isClosed }]) => (isClosed ? address : []))
+    : [];
+  if (!hadParts && enforced.length + listed.length + bridges.resolvers.length === 0)
     return { addressSets: [], chains: [] };
   const calls = proxiedCalls(source, published, ruleSets);
   const drop = (ports: readonly EnginePort[]) =>
@@ -53,7 +56,7 @@ export function containerParts(
     (rule) => `${OWN_ENDPOINT_LABELS.mapped.match} ${rule}`,
   );
   return {
-    addressSets: publishedSets(published),
+    addressSets: publishedSets(enforced),
     chains: [
       ...publishedChains(published, ownEndpoints.length > 0),
       regularChain(PROXY_DENIED_CHAIN, [

@@ -6,6 +6,7 @@ import {
   baseChain,
   type Chain,
   DIALLED_PORT,
+  DIRECT_CALL,
   FAMILIES,
   familyOf,
   GUEST_HOOKS,
@@ -92,8 +93,8 @@ export function proxyMatches(
  * These count as allow sets, so the planner takes an address out before its guest stops being enforced,
  * and puts it in only once it is. At each step of an update, the host's or the guest's rules decide.
  */
-export function publishedSets(enforced: readonly EnginePort[]): AddressSet[] {
-  const addresses = [...new Set(enforced.map(({ address }) => address))].sort();
+export function publishedSets(enforced: readonly string[]): AddressSet[] {
+  const addresses = enforced.toSorted();
   return FAMILIES.map((family) => ({
     name: PUBLISHED_SETS[family],
     type: family === "ip" ? "ipv4_addr" : "ipv6_addr",
@@ -120,6 +121,10 @@ export function publishedChains(enforced: readonly EnginePort[], isEndpoint: boo
   const isRouted = isEndpoint && ports.length > 0;
   const forward = baseChain("container_forward", GUEST_HOOKS.container_forward, [
     'ct status confirmed accept comment "not new"',
+    ...FAMILIES.map(
+      (family) =>
+        `${DIRECT_CALL.match} ${family} daddr @${PUBLISHED_SETS[family]} ${LEFT_TO_GUEST.set} comment "direct"`,
+    ),
     'ct status & dnat == 0 accept comment "not translated"',
     ...(isRouted ? [`${PICKED} goto ${ROUTED_CHAIN} comment "routed"`] : []),
     ...FAMILIES.map(

@@ -1,6 +1,7 @@
 import { join } from "node:path";
 import { DerivedFile } from "@ringwall/files";
 import { fullScript, type KernelSupport, overwriteScript } from "@ringwall/nftables";
+import type { EngineNetworks } from "../direct/engine-networks.ts";
 import type { Exemptions } from "../table/compile-options.ts";
 import type { Ruleset } from "../table/ruleset.ts";
 
@@ -13,6 +14,7 @@ export interface BootExtras {
   readonly bridges: string;
   /** The last change of the exemptions in the kernel. */
   readonly exemptions: Exemptions | undefined;
+  readonly engineNetworks: EngineNetworks | undefined;
 }
 
 /** Writes the host's boot script, and remembers what is in it. */
@@ -35,11 +37,12 @@ export class BootScript {
   }
 
   /** True if the script is that of `body`, but has other extras, or may name addresses that a repair has changed. */
-  isOutdated(body: string, { bridges, exemptions }: BootExtras, isRepaired: boolean): boolean {
+  isOutdated(body: string, extras: BootExtras, isRepaired: boolean): boolean {
     const written = this.#written;
     if (written?.body !== body) return false;
     const mayHaveMoved = isRepaired && this.#kernel.namesAddresses;
-    return mayHaveMoved || written.bridges !== bridges || written.exemptions !== exemptions;
+    const parts = ["bridges", "exemptions", "engineNetworks"] as const;
+    return mayHaveMoved || parts.some((part) => written[part] !== extras[part]);
   }
 
   remove(): Promise<void> {

@@ -15,7 +15,7 @@ export const BACKENDS = ["nftables", "file"] as const;
 
 /** Options and dependencies of `createBackend`. */
 export interface BackendDeps
-  extends Pick<NftablesBackendOptions, "ownAddresses" | "ownHostCalls" | "exemptCalls">,
+  extends Pick<NftablesBackendOptions, "ownAddresses" | "ownHostCalls" | "exemptCalls" | "engines">,
     Pick<CompileOptions, "fallback" | "formerFallback" | "fallbackSend"> {
   /** The workload's state directory. */
   readonly stateDir: string;
@@ -61,6 +61,7 @@ export function createBackend(name: string, deps: BackendDeps): EnforcementBacke
     ...(agent && { agent }),
     ...(hasGuests && { hasGuests }),
     ...(deps.isNode && { isNode: true }),
+    ...(deps.engines && { routedPool: deps.engines.pool }),
     ...(deps.addresses && { addresses: deps.addresses }),
   };
   switch (name) {
@@ -75,6 +76,7 @@ export function createBackend(name: string, deps: BackendDeps): EnforcementBacke
         ownAddresses: deps.ownAddresses,
         ownHostCalls: deps.ownHostCalls,
         exemptCalls: deps.exemptCalls,
+        engines: deps.engines,
         cutEstablished: deps.cutEstablished,
         sockets: acceptedSockets,
         ...(deps.warn && { warn: deps.warn }),

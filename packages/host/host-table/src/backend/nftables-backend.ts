@@ -137,7 +137,10 @@ export class NftablesBackend implements EnforcementBackend {
       const base = previous && this.#driver.installed;
       const known = this.#checkedPlan;
       this.#checkedPlan = undefined;
-      const isValid = known?.policy === policy && (known.base === undefined || known.base === base);
+      const isValid =
+        known?.policy === policy &&
+        known.ruleset.engineNetworks === this.#options.engines?.current &&
+        (known.base === undefined || known.base === base);
       const plan = isValid ? known : this.#plan(policy, base);
       const checked = await this.#checkStructure(plan);
       if (!checked.ok) return checked;
@@ -242,7 +245,8 @@ export class NftablesBackend implements EnforcementBackend {
     );
   }
 
-  findDrift(): Promise<DriftFindings> {
+  async findDrift(): Promise<DriftFindings> {
+    await this.#options.engines?.refresh();
     return this.#driver.findDrift();
   }
 
@@ -250,7 +254,7 @@ export class NftablesBackend implements EnforcementBackend {
     return this.#mutex.run(async () => {
       const report = await this.#driver.repair(this.#rulesetOf(expected), findings);
       this.#policy = expected;
-      await this.#followOwnAddresses(expected);
+      await this.#followHost(expected);
       if (report.repaired > 0)
         await this.#ender.follow(this.#connectionRules(expected), "reloaded");
       const bridges = await this.#bridges.repair(expected);
@@ -268,6 +272,9 @@ export class NftablesBackend implements EnforcementBackend {
 
   watch(changed: TableListener): () => void {
     const stops = [this.#driver, this.#bridges, this.#ender].map((each) => each.watch(changed));
+    // After a failure, the repair tries again and reports it.
+    const follow = () => this.#followEngines().catch(() => changed(false));
+    if (this.#options.engines) stops.push(this.#options.engines.watch(follow));
     return () => {
       for (const stop of stops) stop();
     };
@@ -315,19 +322,35 @@ export class NftablesBackend implements EnforcementBackend {
     ];
   }
 
-  /** Takes the addresses at which the routes of `policy` can pick this host. */
-  #readOwnAddresses(policy: WorkloadPolicy): void {
+  /** Takes the containers' networks, and the addresses at which the routes of `policy` can pick this host. */
+  #readHost(policy: WorkloadPolicy): void {
+    const engineNetworks = this.#options.engines?.current;
+    if (engineNetworks && engineNetworks !== this.#compile.engineNetworks)
+      this.#compile = { ...this.#compile, engineNetworks };
     const read = this.#options.ownAddresses;
     const ownAddresses = read && (ownRoutes(policy).length > 0 ? read() : []);
     if (ownAddresses && ownAddresses.join() !== this.#compile.ownAddresses?.join())
       this.#compile = { ...this.#compile, ownAddresses };
   }
 
-  /** Rewrites the routes if the host's addresses have changed, as after a boot. */
-  async #followOwnAddresses(policy: Canonical<WorkloadPolicy>): Promise<void> {
+  /** Rewrites the rules if the host's addresses or its containers' networks have changed, as after a boot. */
+  async #followHost(policy: Canonical<WorkloadPolicy>): Promise<void> {
     const { installed } = this.#driver;
-    this.#readOwnAddresses(policy);
-    if (installed?.ownAddresses !== this.#compile.ownAddresses) await this.#recompile(policy);
+    this.#readHost(policy);
+    const hasOtherNetworks = installed?.engineNetworks !== this.#compile.engineNetworks;
+    if (!hasOtherNetworks && installed?.ownAddresses === this.#compile.ownAddresses) return;
+    await this.#recompile(policy);
+    if (hasOtherNetworks) await this.#ender.follow(this.#connectionRules(policy), "narrowed");
+  }
+
+  #followEngines(): Promise<void> {
+    return this.#mutex.run(async () => {
+      const [policy, { installed }] = [this.#policy, this.#driver];
+      if (!policy || !installed || installed.engineNetworks === this.#options.engines?.current)
+        return;
+      await this.#followHost(policy);
+      await this.#updateBootScript(policy);
+    });
   }
 
   /** Brings the installed policy's table in line with the current options. */
@@ -357,7 +380,8 @@ export class NftablesBackend implements EnforcementBackend {
   }
 
   get #bootExtras(): BootExtras {
-    return { bridges: this.#bridges.bootScript, exemptions: this.#exemptions };
+    const { engineNetworks } = this.#driver.installed ?? {};
+    return { bridges: this.#bridges.bootScript, exemptions: this.#exemptions, engineNetworks };
   }
 
   async #updateBootScript(policy: Canonical<WorkloadPolicy>, isRepaired = false): Promise<void> {
@@ -406,7 +430,7 @@ export class NftablesBackend implements EnforcementBackend {
   }
 
   #plan(policy: Canonical<WorkloadPolicy>, base: Ruleset | undefined): Plan {
-    this.#readOwnAddresses(policy);
+    this.#readHost(policy);
     const update = base && planIncrementalUpdate(policy, this.#compile, base);
     if (base && update) return { policy, ruleset: update.ruleset, update, base };
     return { policy, ruleset: compileRuleset(policy, this.#compile) };

@@ -15,6 +15,8 @@ export interface Filter {
   readonly policy: WorkloadPolicy;
   /** True if the workload is closed for want of its policy. That denies no connection that is open. */
   readonly isStandIn?: boolean;
+  /** True for the host's inbound rules as they apply to direct calls. */
+  readonly isDirect?: boolean;
   /** The traffic that no rule denies. */
   readonly exempt: readonly AlwaysAccept[];
   /** The traffic that no rule denies to the agent's user. */

@@ -2,6 +2,7 @@ import {
   ADDRESSED,
   agentExemptions,
   type Connection,
+  DIRECT_CALL,
   DNS,
   HANDSHAKE_SEEN,
   HOST_LABELS,
@@ -14,6 +15,7 @@ import {
 import { readAdmittedProjects } from "@ringwall/rendered";
 import { EnforcementMode, RuleDirection, type WorkloadPolicy } from "@ringwall/wire";
 import type { OwnHostCalls } from "../backend/own-host-calls.ts";
+import type { EngineSurvey } from "../direct/engine-survey.ts";
 import { natsTraffic } from "../quarantine/exemptions.ts";
 import type { CompileOptions } from "../table/compile-options.ts";
 import type { Checker, ConnectionRules, Filter } from "./connection-rules.ts";
@@ -26,6 +28,8 @@ export interface HostGuests {
   readonly ownHostCalls?: (() => OwnHostCalls | undefined) | undefined;
   /** Returns a test for the calls that their table exempts from the host's rules. */
   readonly exemptCalls?: (() => ((call: Connection) => boolean) | undefined) | undefined;
+  /** Follows the containers' networks. Without it, only their bridges' names count. */
+  readonly engines?: EngineSurvey | undefined;
 }
 
 /** Returns the checks that the host's table makes. */
@@ -55,6 +59,7 @@ function createChecker(
     exempt: alwaysAccept,
     fallback: [...fallback, ...(options.formerFallback ?? [])],
   };
+  const direct: Filter = { ...inbound, isDirect: true };
   const outbound: Filter = {
     ...common,
     direction: "outbound",
@@ -76,6 +81,20 @@ function createChecker(
       return hasOutbound && !staysHere ? [{ filter: outbound, port }] : [];
     }
     if (hasLabel(connection, TO_RESOLVER)) return [];
+    const isLabelled = hasLabel(connection, DIRECT_CALL);
+    // An unlabelled call to a guest is older than the chains, and the guest's rules have judged it.
+    if (
+      isLabelled ||
+      (!own.has(callee) && !isLocal(callee) && guests.engines?.isDirect(connection))
+    ) {
+      const target = { address: callee, protocol: connection.protocol, port };
+      const hostPort = guests.engines?.publishedPortOf(target) ?? port;
+      const isLeftToGuest =
+        hasContainers &&
+        (hasLabel(connection, LEFT_TO_GUEST) ||
+          isExempt?.({ ...connection, dialledPort: hostPort }) === true);
+      return [{ filter: direct, port: hostPort, isLeftToGuest }];
+    }
     // It passes before the rules, as on loopback and through IPVS, or they decide each of its packets.
     if (hasLabel(connection, HANDSHAKE_SEEN) && !hasLabel(connection, HOST_LABELS.inbound))
       return [];

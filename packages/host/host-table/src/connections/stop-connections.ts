@@ -3,6 +3,7 @@ import {
   ADDRESSED,
   type Conntrack,
   type ConntrackEntry,
+  DIRECT_CALL,
   DIRECTIONS,
   GUEST_LABELS,
   HOST_LABELS,
@@ -49,6 +50,8 @@ export async function stopConnections(
 function skipsRules({ connection: { entry }, filter }: Denial): boolean {
   if (entry === undefined || filter.workload !== "host" || filter.direction !== "inbound")
     return false;
+  // Only a new connection gets the label of a direct call.
+  if (filter.isDirect) return !hasLabel(entry, DIRECT_CALL);
   // They see the endpoint's port only in the first packet of a mapped call.
   if (hasLabel(entry, OWN_ENDPOINT_LABELS.mapped)) return true;
   // Only a table that saw the first packet knows that a translated connection has dialled this host.

@@ -1,5 +1,6 @@
 import type { AgentTraffic, AlwaysAccept } from "@ringwall/nftables";
 import type { ProtocolPorts } from "@ringwall/wire";
+import type { EngineNetworks } from "../direct/engine-networks.ts";
 
 /** The settings that follow the host's resolvers and its SSH server. */
 export type Exemptions = Required<
@@ -30,6 +31,10 @@ export interface CompileOptions {
   readonly addresses?: readonly string[];
   /** The addresses at which the host can be an endpoint. Absent if it serves nothing. */
   readonly ownAddresses?: readonly string[];
+  /** What the agent has seen of the containers' networks. Default: nothing. */
+  readonly engineNetworks?: EngineNetworks;
+  /** The prefixes of `--routed`, whose containers other machines may call directly. Default: none. */
+  readonly routedPool?: readonly string[];
   /** Log rate limit for packets that no rule allows, per second. Default: 1. 0 disables logging. */
   readonly logPerSecond?: number;
 }

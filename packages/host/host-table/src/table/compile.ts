@@ -16,6 +16,7 @@ import {
   type WorkloadPolicy,
   WorkloadPolicySchema,
 } from "@ringwall/wire";
+import { directChains } from "../direct/direct-chains.ts";
 import { deniedPeers } from "../quarantine/denied-peers.ts";
 import { hostQuarantineChains } from "../quarantine/host-chains.ts";
 import { sparingTunnelledNats } from "../quarantine/tunnels.ts";
@@ -98,6 +99,9 @@ export function compileRuleset(
     chains: [
       ...compiled.chains,
       ...(options.isNode && denials.length > 0 ? sparingTunnelledNats(fixed) : fixed),
+      ...(options.isNode
+        ? []
+        : directChains(policy.mode, compiled.rules.values(), options, layout)),
       ...(bindsConnections ? interfaceChains(compiled, options) : []),
       ...routes.chains,
       ...hostQuarantineChains(denials, options),
@@ -108,6 +112,7 @@ export function compileRuleset(
     ruleChains: compiled.chains,
     ruleIds: compiled.ruleIds,
     ownAddresses: options.ownAddresses,
+    engineNetworks: options.engineNetworks,
     ownEndpoints: routes.ownEndpoints,
   };
 }

@@ -31,6 +31,7 @@ import {
 } from "@ringwall/nftables";
 import { compareRules, quarantineRole } from "@ringwall/rendered";
 import { EnforcementMode, Protocol, RuleAction, RuleDirection } from "@ringwall/wire";
+import { SELECT_DIRECT, selectChains } from "../direct/select-chains.ts";
 import type { CompileOptions } from "./compile-options.ts";
 import { LOAD_GUARD_SETS } from "./load-guard.ts";
 import type { PolicyRule } from "./policy-rules.ts";
@@ -118,10 +119,8 @@ function inputChains(rules: readonly PolicyRule[], options: CompileOptions): Cha
 }
 
 /** A node has NAT anyway, and NAT chains cost a connection's later packets nothing (addressed.ts). */
-function publishedChains(
-  rules: readonly PolicyRule[],
-  { alwaysAccept = [], isNode, hasGuests }: CompileOptions,
-): Chain[] {
+function publishedChains(rules: readonly PolicyRule[], options: CompileOptions): Chain[] {
+  const { alwaysAccept = [], isNode, hasGuests } = options;
   const published = regularChain("published", [
     ...dialledAlwaysAcceptRules(alwaysAccept),
     'jump fallback_published comment "fallback"',
@@ -151,9 +150,15 @@ function publishedChains(
           baseChain("forward", { hook: "forward", priority: 1 }, [
             ...passLabelled(WAS_EVALUATED),
             toPublished,
+            ...(isNode ? [] : [SELECT_DIRECT]),
           ]),
         ];
-  return [fallbackChain("fallback_published", rules, "published"), published, ...hooked];
+  return [
+    fallbackChain("fallback_published", rules, "published"),
+    published,
+    ...(isNode ? [] : selectChains(options, DROP)),
+    ...hooked,
+  ];
 }
 
 function outputChains(rules: readonly PolicyRule[], options: CompileOptions): Chain[] {

@@ -6,6 +6,7 @@ import {
   baselineRules,
   type Chain,
   DIALLED_PORT,
+  DIRECT_CALL,
   DNS,
   type DynamicSet,
   deferServiceCalls,
@@ -42,11 +43,13 @@ import { REVERSED_OUTBOUND } from "./reversed-chains.ts";
 import { tierChain } from "./rule-chains.ts";
 import {
   DENIED_SETS,
+  DIRECT_CHAIN,
   INPUT_CHAIN,
   MODE_COMMENTS,
   NFPROTO,
   PATHS,
   type PacketPath,
+  PUBLISHED_CHAIN,
 } from "./ruleset.ts";
 
 /** The kinds of inbound rules that a policy has. */
@@ -149,16 +152,22 @@ export function inputChains(
     ownClientChain(options),
     ...(hasGuests ? deferServiceCalls(input, AFTER_IPVS, labelling.handshake) : [input]),
     ...labelling.chains,
-    regularChain("published", [...EVALUATED_CONNECTION_RULES, ...dialledRules, ...publishedDenial]),
-    forwardChain(labelling),
+    regularChain(PUBLISHED_CHAIN, [
+      ...EVALUATED_CONNECTION_RULES,
+      ...dialledRules,
+      ...publishedDenial,
+    ]),
+    forwardChain(labelling, options),
   ];
 }
 
-function toContainer(match: string, chain = TO_CONTAINER_CHAIN): string {
+/** Returns the rule that sends a call which a container's own rules decide to `chain`. */
+export function toContainer(match: string, chain = TO_CONTAINER_CHAIN): string {
   return joinRule(match, `${LEFT_TO_GUEST.match} goto ${chain} comment "container"`);
 }
 
-function toContainerChain(
+/** Returns a chain that applies only the admin tier. */
+export function toContainerChain(
   name: string,
   path: PacketPath,
   { hasAdminTier, hasDenyOrPass }: InputLayout,
@@ -182,11 +191,14 @@ function ownClientChain({ alwaysSend = DNS }: CompileOptions): Chain {
 }
 
 /** Builds the chain for ports that the host publishes for containers or other machines. */
-function forwardChain({ handshake, guards }: Labelling): Chain {
+function forwardChain({ handshake, guards }: Labelling, { isNode }: CompileOptions): Chain {
   const rules = [
     ...handshake,
     ...guards.published,
-    `ct direction original ${ADDRESSED_HERE} jump published comment "published"`,
+    `ct direction original ${ADDRESSED_HERE} jump ${PUBLISHED_CHAIN} comment "published"`,
+    ...(isNode
+      ? []
+      : [`ct direction original ${DIRECT_CALL.match} jump ${DIRECT_CHAIN} comment "direct"`]),
   ];
   return {
     name: "forward",

@@ -1,6 +1,7 @@
 import type { Chain, Family } from "@ringwall/nftables";
 import type { Endpoint } from "@ringwall/routes";
 import { type BodyDigest, EnforcementMode } from "@ringwall/wire";
+import type { EngineNetworks } from "../direct/engine-networks.ts";
 import type { PolicyTable } from "./name-demand.ts";
 import type { PolicyRule } from "./policy-rules.ts";
 
@@ -15,10 +16,11 @@ export interface PacketPath {
   readonly denied: string;
 }
 
-/** The paths of packets to the host, to the ports that it publishes, and from the host. */
+/** The paths of packets to the host, to the ports that it publishes, to their targets, and from the host. */
 export const PATHS = {
   input: { rules: "rules_in", denied: "denied_in" },
   published: { rules: "rules_published", denied: "denied_published" },
+  direct: { rules: "rules_direct", denied: "denied_direct" },
   output: { rules: "rules_out", denied: "denied_out" },
 } as const satisfies Record<string, PacketPath>;
 
@@ -30,6 +32,9 @@ export function holdsPolicyRules(chain: string): boolean {
 
 /** Base chain on the input hook. */
 export const INPUT_CHAIN = "input";
+
+/** The chains that judge a forwarded call: to a published port, and to a container's own address. */
+export const [PUBLISHED_CHAIN, DIRECT_CHAIN] = ["published", "direct"];
 
 /**
  * Dynamic sets in which the kernel records flows that no rule allows: `ports…` for TCP and UDP,
@@ -128,8 +133,9 @@ export interface Ruleset extends PolicyTable {
   readonly ruleChains: readonly Chain[];
   /** Maps each comment in the chains of policy rules to its rule id. */
   readonly ruleIds: ReadonlyMap<string, string>;
-  /** The option that it was compiled with. */
+  /** The options that it was compiled with. */
   readonly ownAddresses: readonly string[] | undefined;
+  readonly engineNetworks: EngineNetworks | undefined;
   /** The endpoints of its routes that are on this host. */
   readonly ownEndpoints: readonly Endpoint[];
 }

@@ -23,15 +23,17 @@ export interface Match {
 /** An `unknown` action may do anything to the packet, such as queue it. `translate` rewrites its source. */
 export type Action =
   | { readonly kind: "accept" | "drop" | "return" | "translate" | "unknown" }
-  | { readonly kind: "jump" | "goto"; readonly chain: string };
+  | { readonly kind: "jump" | "goto"; readonly chain: string }
+  /** Destination NAT. Without a port, the packet keeps its own. */
+  | { readonly kind: "redirect"; readonly address: string; readonly port: string | undefined };
 
 export interface FirewallRule {
   readonly matches: readonly Match[];
   readonly action: Action;
 }
 
-/** The filter chains at two hooks, and the chains for the destination NAT of arriving packets. */
-export type HookName = "input" | "forward" | "dnat";
+/** The filter chains at two hooks, and the NAT chains for arriving and for leaving packets. */
+export type HookName = "input" | "forward" | "dnat" | "snat";
 
 /** A base chain, with the other chains of its table. */
 export interface FirewallHook {
@@ -56,11 +58,12 @@ const UNKNOWN: Match = { field: "unknown", values: [], isNegated: false };
 /** The built-in chains of iptables that matter here, by table. */
 export const IPTABLES_HOOKS = {
   filter: { INPUT: "input", FORWARD: "forward" },
-  nat: { PREROUTING: "dnat" },
+  nat: { PREROUTING: "dnat", POSTROUTING: "snat" },
 } as const satisfies Record<string, Record<string, HookName>>;
 
 /** An option of iptables, with its negation and its first value. */
 const OPTION = /(! )?(-[\w-]+)(?: ("(?:\\.|[^"\\])*"|[^\s!-]\S*))?/g;
+const DESTINATION = / --to-destination (?:\[(\S+)\]|([\d.]+))(?::(\S+))?(?: |$)/;
 const IPTABLES_FIELDS: Readonly<Record<string, Match["field"]>> = {
   "-i": "input",
   "-o": "output",
@@ -162,6 +165,9 @@ function parseIptablesRule(line: string, chains: ReadonlySet<unknown>): Firewall
     if (option === "-g") return [{ matches, action: { kind: "goto", chain: value } }];
     if (option === "-j") {
       if (chains.has(value)) return [{ matches, action: { kind: "jump", chain: value } }];
+      const [, v6, v4, port] = (value === "DNAT" && DESTINATION.exec(line)) || [];
+      const address = v6 ?? v4;
+      if (address !== undefined) return [{ matches, action: { kind: "redirect", address, port } }];
       const action = TARGETS[value] ?? { kind: "unknown" };
       return HARMLESS_TARGETS.has(value) ? [] : [{ matches, action }];
     }
@@ -215,7 +221,8 @@ export function verdictMapOf(expr: unknown): string | undefined {
 
 /** Returns the hook of a chain, given nft's names of its hook and its type. */
 export function hookOf(hook: unknown, type: unknown): HookName | undefined {
-  if (type === "nat") return hook === "prerouting" ? "dnat" : undefined;
+  if (type === "nat")
+    return hook === "prerouting" ? "dnat" : hook === "postrouting" ? "snat" : undefined;
   return hook === "input" || hook === "forward" ? hook : undefined;
 }
 
@@ -238,12 +245,16 @@ export function parseNftRule(expr: unknown, sets: NamedSets, warnings = ""): Fir
   const matches: Match[] = [];
   for (const [index, statement] of statements.entries()) {
     const [kind = "", value] = Object.entries(statement)[0] ?? [];
-    const { key, data, target, type, name } = objectOf(value);
+    const { key, data, target, type, name, addr, port } = objectOf(value);
     if (kind === "accept" || kind === "drop" || kind === "return")
       return [{ matches, action: { kind } }];
     if (kind === "reject") return [{ matches, action: { kind: "drop" } }];
     if (kind === "masquerade" || kind === "snat")
       return [{ matches, action: { kind: "translate" } }];
+    if (kind === "dnat" && typeof addr === "string") {
+      const to = { address: addr, port: port === undefined ? undefined : textOf(port) };
+      return [{ matches, action: { kind: "redirect", ...to } }];
+    }
     if (kind === "jump" || kind === "goto")
       return [{ matches, action: { kind, chain: String(target) } }];
     const entries = kind === "vmap" ? elementsOf(data, sets) : undefined;

@@ -46,7 +46,9 @@ export function verdictOf(hook: FirewallHook, call: Call, budget: Budget): Outco
       const results =
         "chain" in action
           ? follow(action.chain, depth + 1)
-          : new Set([action.kind === "translate" ? "unknown" : action.kind] as const);
+          : new Set([
+              action.kind === "translate" || action.kind === "redirect" ? "unknown" : action.kind,
+            ] as const);
       const goesOn = action.kind === "jump" && results.delete("return");
       for (const result of results) outcomes.add(result);
       if (applies && !goesOn) return outcomes;

@@ -59,7 +59,7 @@ async function walk(
       if (open.length > 0) continue;
       if (inner === "all") return inner;
       accepted.push(...inner);
-    } else if (action.kind === "unknown") {
+    } else if (action.kind === "unknown" || action.kind === "redirect") {
       state.found.push(passed);
       continue;
     } else if (action.kind === "translate") state.found.push(passed);

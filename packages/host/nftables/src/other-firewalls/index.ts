@@ -13,6 +13,7 @@ export {
   parseNft,
 } from "./firewall-rules.ts";
 export { evaluateNat, findTranslation } from "./follow-nat.ts";
+export { type HostNat, NatSurvey, natOf, type PublishedPort } from "./nat-survey.ts";
 export { OtherFirewallWatcher } from "./other-firewall-watcher.ts";
 export { readFirewalls } from "./read-firewalls.ts";
 export {

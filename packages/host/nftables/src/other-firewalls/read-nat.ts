@@ -104,12 +104,22 @@ async function readLegacy(
   family: Family,
   run: RunListing,
 ): Promise<NatHook[] | undefined> {
-  const tables = await listLegacyTables(family, read);
-  if (tables === undefined)
-    return (await read(`/sys/module/${family}table_nat/initstate`)) === undefined ? [] : undefined;
-  if (!tables.includes("nat")) return [];
+  const state = await findLegacyNat(family, read);
+  if (state !== "present") return state === "absent" ? [] : undefined;
   // Nothing shows that legacy rules have changed, so every search lists them.
   const command = commandOf(`${family}tables-legacy-save`);
   const saved = await run(command, ["-t", "nat"]).catch(rethrowTimeout);
   return saved?.ok ? [parseLegacyHook(family, saved.output)] : undefined;
+}
+
+/** Finds out whether legacy iptables has a NAT table. Only root can read the list of its tables. */
+export async function findLegacyNat(
+  family: Family,
+  read: ReadHostFile,
+): Promise<"present" | "absent" | "unknown"> {
+  const tables = await listLegacyTables(family, read);
+  if (tables !== undefined) return tables.includes("nat") ? "present" : "absent";
+  return (await read(`/sys/module/${family}table_nat/initstate`)) === undefined
+    ? "absent"
+    : "unknown";
 }

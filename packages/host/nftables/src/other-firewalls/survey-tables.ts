@@ -42,7 +42,7 @@ export interface TableSurvey {
 }
 
 const FAMILIES: Readonly<Record<number, string>> = { 1: "inet", 2: "ip", 10: "ip6" };
-const HOOK_NAMES = ["prerouting", "input", "forward"];
+const HOOK_NAMES = ["prerouting", "input", "forward", "output", "postrouting"];
 const TABLE = { flags: 2, handle: 4 } as const;
 const DORMANT = 0x1;
 const RULE = { handle: 3, expressions: 4 } as const;

@@ -20,6 +20,7 @@
  * - `ownMapped`: a guest opened that connection, and dialled another port than the endpoint's.
  * - `ownUntranslated`: a guest opened that connection, and no other program's rule translated it.
  * - `seenBeforeNat`: a table has decided whether the connection gets `addressed` (see addressed.ts).
+ * - `direct`: another machine dialled a masqueraded container's own address.
  */
 const LABELS = {
   evaluated: 127,
@@ -45,6 +46,7 @@ const LABELS = {
   seenBeforeNat: 107,
   metOutbound: 106,
   metInbound: 105,
+  direct: 104,
 } as const;
 
 /** A conntrack label, as an nft match and as the statement that sets it. */
@@ -93,6 +95,9 @@ export const SOURCE_BY_ROUTE = label(LABELS.sourceByRoute);
 
 /** The label of a call that skips the host's rules after the admin tier. The guests' table sets it. */
 export const LEFT_TO_GUEST = label(LABELS.leftToGuest);
+
+/** The label of a direct call to a container. The host's table sets it. */
+export const DIRECT_CALL = label(LABELS.direct);
 
 /** The label of a container's call to its engine's resolver. The guests' table sets it. */
 export const TO_RESOLVER = label(LABELS.toResolver);

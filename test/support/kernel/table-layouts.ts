@@ -116,6 +116,20 @@ const ENGINE = {
   closesNewBridges: true,
 };
 
+const ENGINE_NETWORKS = {
+  ownBridges: ["virbr0"],
+  lookalikes: ["br-ex"],
+  subnets: [
+    { bridge: "docker0", subnet: "172.17.0.0/16", routed: ["10.8.0.0/16"] },
+    { bridge: "named", subnet: "fd17::/64", routed: [] },
+  ],
+  ports: [
+    { protocol: 6, hostPort: 80, address: "172.17.0.2", port: 8080 },
+    { protocol: 6, hostPort: 22, address: "172.17.0.2", port: 2222 },
+    { protocol: 17, hostPort: 53, address: "fd17::2", port: 5353 },
+  ],
+};
+
 /** Compiles a table of guests. */
 export function guestTable(
   guests: GuestRules,
@@ -157,6 +171,15 @@ export const LAYOUTS: readonly Layout[] = [
     name: "a host with ordered rules",
     build: (peers) => compileRuleset(ordered(peers), {}),
     dynamic: ["denied_out4_ports", "10.0.0.1 . 6 . 25"],
+  },
+  {
+    name: "a host with containers' networks",
+    build: (peers) =>
+      compileRuleset(admitting(ordered(peers)), {
+        engineNetworks: ENGINE_NETWORKS,
+        routedPool: ["10.88.0.0/16"],
+        alwaysAccept: [{ protocol: "tcp", port: 22 }],
+      }),
   },
   {
     name: "a host with routes",

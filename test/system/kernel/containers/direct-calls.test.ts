@@ -67,7 +67,9 @@ async function startScene(type: EngineType) {
   const hosts = { friend: { labels: "role=friend" }, neighbour: { labels: "role=neighbour" } };
   const lab = stack.use(await Lab.start({ hosts, ports: PORTS }));
   const host = stack.use(await ContainerHost.start(lab, 1, type));
-  const startAgent = () => host.startAgent({ ...host.options.agent, wrapper: AS_UNIT });
+  const { agent = {} } = host.options;
+  const startAgent = (...args: string[]) =>
+    host.startAgent({ ...agent, args: [...(agent.args ?? []), ...args], wrapper: AS_UNIT });
   await host.stopAgent();
   startAgent();
   stack.use(await Peer.start(host.host, [{ protocol: "tcp", port: 22 }]));
@@ -224,6 +226,39 @@ kernelSuite("a call to a container's own address", () => {
     expect(Object.keys(await attempts)).toEqual(["silent"]);
   }, 600_000);
 
+  it("follows tiers, interfaces and always-accept ports, and ends if it is older than the rules", async () => {
+    await using scene = await startScene(DOCKER);
+    const { lab, host, friend, neighbour, run, startAgent } = scene;
+    await lab.ringwall("mode hv-1 enforced --wait=90");
+    await host.stopAgent();
+    await host.sh("nft delete table inet ringwall");
+    await host.engine.sh("docker network create --subnet 172.30.0.0/24 apps");
+    const at = (number: number) => `172.30.0.${number}`;
+    for (const number of [10, 11, 12])
+      await run(`--network apps --ip ${at(number)} -p ${8190 + number}:80`);
+    for (const each of [friend, neighbour]) await each.peer.hold("app", call(each, APP));
+    startAgent("--always-accept", `tcp/8202@${neighbour.cidr()}`);
+    const isCut = (outcome: string) => outcome !== "open";
+    await eventually("the call ends", () => neighbour.peer.echo("app"), isCut, DEADLINE_MS);
+    expect(await friend.peer.echo("app", ANSWER_MS)).toBe("open");
+
+    const admin = `kind: Ruleset
+name: guardrails
+tier: admin
+priority: 1
+scope: role=docker
+rules:
+  - { action: pass, peers: [role=friend], ports: [8200] }
+  - { action: deny, peers: [role=friend, role=neighbour], ports: [8200, 8202] }
+  - { action: allow, peers: [role=friend], ports: [8201], interfaces: [wg0] }
+  - { action: allow, peers: [role=neighbour], entries: [any] }`;
+    await lab.apply(admin, "--override", "test", "--wait=90");
+    await expectOpen(call(friend, at(10)), call(neighbour, at(11)), call(neighbour, at(12)));
+    await expectSilent(call(neighbour, at(10)), call(friend, at(11)), call(friend, at(12)));
+    await lab.apply(admin.replace("wg0", "eth0"), "--override", "test", "--wait=90");
+    await expectOpen(call(friend, at(11)));
+  }, 600_000);
+
   it.each([
     ["Docker", DOCKER],
     ["Podman", NEWEST_PODMAN],
@@ -255,6 +290,11 @@ mode: ${mode}
       await lab.apply(project("enforced"), "--override", "test", "--wait=90");
       await expectOpen(call(neighbour, APP));
       await expectSilent(call(friend, APP));
+
+      const deny = "rules: [{ action: deny, peers: [role=neighbour], ports: [8200] }]";
+      const admin = `{ kind: Ruleset, name: guardrails, tier: admin, priority: 1, scope: role=docker, ${deny} }`;
+      await lab.apply(admin, "--override", "test", "--wait=90");
+      await expectSilent(call(neighbour, APP));
     },
     600_000,
   );

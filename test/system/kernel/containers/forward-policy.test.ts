@@ -88,7 +88,8 @@ kernelSuite("a forward policy that drops", () => {
       const { engine, sh, filterBridges, call, doctor } = await startHost(type);
       await engine.sh(`docker network create --internal internal
       docker network create -o com.docker.network.bridge.enable_icc=false apart
-      for name in bridge internal apart; do docker run -d --network $name busybox httpd -f; done`);
+      docker network create --internal -o com.docker.network.bridge.enable_icc=false both
+      for name in bridge internal apart both; do docker run -d --network $name busybox httpd -f; done`);
       await filterBridges(1);
       for (const firewall of ["iptables -P FORWARD DROP", UFW]) {
         await sh(firewall);

@@ -36,9 +36,11 @@ spec:
       dnsPolicy: ClusterFirstWithHostNet
       terminationGracePeriodSeconds: 15
       hostNetwork: true
-      priorityClassName: system-node-critical
       tolerations:
         - { operator: Exists }
+      securityContext:
+        seccompProfile: { type: RuntimeDefault }
+      priorityClassName: system-node-critical
       affinity:
         nodeAffinity:
           requiredDuringSchedulingIgnoredDuringExecution:
@@ -47,8 +49,6 @@ spec:
                   - { key: kubernetes.io/os, operator: NotIn, values: [windows] }
                   - { key: eks.amazonaws.com/compute-type, operator: NotIn, values: [fargate] }
                   - { key: type, operator: NotIn, values: [virtual-kubelet] }
-      securityContext:
-        seccompProfile: { type: RuntimeDefault }
       containers:
         - name: agent
           image: "ringwall:0.9.0"
@@ -61,6 +61,7 @@ spec:
               valueFrom: { fieldRef: { fieldPath: metadata.namespace } }
             - { name: RINGWALL_ALWAYS_ACCEPT, value: "" }
             - { name: RINGWALL_BACKEND, value: "nftables" }
+            - { name: RINGWALL_BOOT_GATE, value: "open" }
             - { name: RINGWALL_DNS_GRACE, value: "10m" }
             - { name: RINGWALL_DNS_OBSERVE, value: "no" }
             - { name: RINGWALL_DNS_RESOLVERS, value: "auto" }

@@ -24,6 +24,9 @@ spec:
         seccompProfile: { type: RuntimeDefault }
       nodeSelector:
         kubernetes.io/os: linux
+      tolerations:
+        - key: ringwall.io/agent-not-ready
+          operator: Exists
       # With local volumes, a lost node should not take both the store and its backups.
       affinity:
         podAntiAffinity:

@@ -12,6 +12,7 @@ resources:
   - backup.yaml
   - disruption.yaml
   - agent.yaml
+  - boot-gate.yaml
 images:
   - { name: ringwall, newName: ringwall, newTag: "0.9.0" }
   - { name: nats, newName: nats, newTag: "2.15.1" }

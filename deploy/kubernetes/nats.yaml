@@ -153,6 +153,9 @@ spec:
         seccompProfile: { type: RuntimeDefault }
       nodeSelector:
         kubernetes.io/os: linux
+      tolerations:
+        - key: ringwall.io/agent-not-ready
+          operator: Exists
       affinity:
         podAntiAffinity:
           requiredDuringSchedulingIgnoredDuringExecution:

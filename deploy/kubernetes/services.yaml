@@ -29,6 +29,9 @@ spec:
         seccompProfile: { type: RuntimeDefault }
       nodeSelector:
         kubernetes.io/os: linux
+      tolerations:
+        - key: ringwall.io/agent-not-ready
+          operator: Exists
       topologySpreadConstraints:
         - maxSkew: 1
           topologyKey: kubernetes.io/hostname
@@ -49,6 +52,7 @@ spec:
             - { name: RINGWALL_NATS_URL, value: "$(NATS_PORT)" }
             - { name: RINGWALL_REPLICAS, value: "3" }
             - { name: RINGWALL_REVOCATIONS_DIR, value: "/var/lib/ringwall" }
+            - { name: RINGWALL_STARTUP_TAINT, value: "ringwall.io/agent-not-ready" }
           ports:
             - { name: http, containerPort: 8080 }
           startupProbe:
@@ -114,6 +118,9 @@ spec:
         seccompProfile: { type: RuntimeDefault }
       nodeSelector:
         kubernetes.io/os: linux
+      tolerations:
+        - key: ringwall.io/agent-not-ready
+          operator: Exists
       topologySpreadConstraints:
         - maxSkew: 1
           topologyKey: kubernetes.io/hostname
@@ -196,6 +203,9 @@ spec:
         seccompProfile: { type: RuntimeDefault }
       nodeSelector:
         kubernetes.io/os: linux
+      tolerations:
+        - key: ringwall.io/agent-not-ready
+          operator: Exists
       topologySpreadConstraints:
         - maxSkew: 1
           topologyKey: kubernetes.io/hostname
@@ -280,6 +290,9 @@ spec:
         seccompProfile: { type: RuntimeDefault }
       nodeSelector:
         kubernetes.io/os: linux
+      tolerations:
+        - key: ringwall.io/agent-not-ready
+          operator: Exists
       topologySpreadConstraints:
         - maxSkew: 1
           topologyKey: kubernetes.io/hostname
@@ -360,6 +373,9 @@ spec:
         seccompProfile: { type: RuntimeDefault }
       nodeSelector:
         kubernetes.io/os: linux
+      tolerations:
+        - key: ringwall.io/agent-not-ready
+          operator: Exists
       topologySpreadConstraints:
         - maxSkew: 1
           topologyKey: kubernetes.io/hostname

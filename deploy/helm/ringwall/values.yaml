@@ -35,9 +35,9 @@ image:
 # The StorageClass of all volumes. Default: the cluster's default class.
 storageClass: ""
 
-# The key of a taint that new nodes register with, such as ringwall.io/agent-not-ready. Ringwall
-# removes it once the node enforces: see docs/kubernetes/nodes.md.
-startupTaint: ""
+# The key of a taint that your new nodes should register with. Ringwall removes it once the node
+# enforces: see docs/kubernetes/nodes.md. With "", the registrar may not patch nodes.
+startupTaint: ringwall.io/agent-not-ready
 
 # Follows the Gateway API's TCPRoutes and UDPRoutes whose parent is a Service. Leave it off if a
 # service mesh owns those objects. See docs/kubernetes/routes.md.
@@ -98,17 +98,19 @@ controlPlane:
 
 agent:
   # How the agent learns the addresses of pods.
-  # nri: from the container runtime, before a pod starts. registry: from the API server, later.
-  # auto: nri if the runtime offers it, else registry. "off": enforce nodes only.
+  # auto: from the container runtime's NRI, before a pod starts. The agent exits on a node without NRI.
+  # nri: the same, but the agent waits for NRI. "off": enforce nodes only.
+  # registry: from the API server, later, so new pods start open.
   pods: auto
   # The directory on the node that holds the runtime's nri.sock.
   nriDirectory: /var/run/nri
   # Pods of these namespaces, and of the release's, are open until their policy arrives.
   exemptNamespaces: [kube-system]
   # After a node's reboot, give pods of other namespaces no network until the rules are loaded.
-  # This installs a CNI plugin on each node: see docs/kubernetes/nodes.md.
-  bootGate: false
-  # The container runtime's CNI directories on the nodes. Only the boot gate mounts them.
+  # This installs a CNI plugin on each node, and one that cannot run it is a critical problem:
+  # see docs/kubernetes/nodes.md.
+  bootGate: true
+  # The container runtime's CNI directories on the nodes. Only the boot gate's pods mount them.
   cni:
     configDirectory: /etc/cni/net.d
     # Default: /opt/cni/bin, or /home/kubernetes/bin on GKE.

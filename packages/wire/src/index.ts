@@ -86,7 +86,15 @@ export {
   type WorkloadId,
 } from "./ids.ts";
 export { memoize } from "./memoize.ts";
-export { type BootGateState, NODE_ATTRIBUTE } from "./node-attributes.ts";
+export {
+  BOOT_GATE_CAUSES,
+  type BootGateCause,
+  type BootGateState,
+  isBootGateState,
+  NODE_ATTRIBUTE,
+  PLUGIN_REQUIRED_LABEL,
+  requiresNriPlugin,
+} from "./node-attributes.ts";
 export {
   carriesNatsInQuarantine,
   type NodeNetwork,

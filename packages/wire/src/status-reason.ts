@@ -21,6 +21,7 @@ const PREFIXES: ReadonlyMap<StatusReason, string> = new Map([
   [StatusReason.EXEMPTIONS_NOT_UPDATED, "exemptions not updated:"],
   [StatusReason.NOT_GUARDED, "not guarded:"],
   [StatusReason.GUESTS_NOT_GUARDED, "guests not guarded:"],
+  [StatusReason.PODS_OPEN_AT_BOOT, "pods open at boot:"],
 ]);
 
 /** The reason that each problem of an agent is shown as, most serious first. */
@@ -40,6 +41,8 @@ export const PROBLEM_REASONS: ReadonlyMap<ProblemKind, StatusReason> = new Map([
   [ProblemKind.SOCKETS_NOT_MOVED, StatusReason.SOCKETS_NOT_MOVED],
   [ProblemKind.GUESTS_NOT_ROUTED, StatusReason.GUESTS_NOT_ROUTED],
   [ProblemKind.CONNECTIONS_NOT_RESET, StatusReason.CONNECTIONS_NOT_RESET],
+  // It can last for good, and must not hide a problem that is in effect now.
+  [ProblemKind.PODS_OPEN_AT_BOOT, StatusReason.PODS_OPEN_AT_BOOT],
 ]);
 
 /** The reasons of a DEGRADED workload that denies every new connection that its latest policy does. */
@@ -54,6 +57,7 @@ const WHOLLY_IN_FORCE: ReadonlySet<StatusReason | undefined> = new Set([
   StatusReason.GUESTS_NOT_ROUTED,
   StatusReason.NOT_ROUTED,
   StatusReason.CONNECTIONS_NOT_RESET,
+  StatusReason.PODS_OPEN_AT_BOOT,
 ]);
 
 /** True if a problem lets through new connections that the policy denies. That holds up a rollout. */

@@ -2,7 +2,6 @@ import { MemoryGuestBackend, TableEnforcer } from "@ringwall/agent";
 import { serviceOptions } from "@ringwall/bus";
 import { expect, it } from "vitest";
 import { areRulesLoaded, readBootGateSettings } from "./boot-gate.ts";
-import { readGuestOptions } from "./guest-options.ts";
 import { AGENT_OPTIONS } from "./options.ts";
 
 const INSTALLED = { installed: true, version: 7n };
@@ -10,13 +9,18 @@ const NO_GUESTS = { guests: new Map(), networks: ["10.244.1.0/24"] };
 
 function read(...args: string[]) {
   const { own } = serviceOptions(["--backend", "nftables", ...args], {}, AGENT_OPTIONS);
-  return readBootGateSettings(own, readGuestOptions(own), { RINGWALL_POD_NAMESPACE: "security" });
+  return readBootGateSettings(own, { RINGWALL_POD_NAMESPACE: "security" });
 }
 
 it("the boot gate is off by default, and always exempts the agent's namespace", () => {
-  expect(read("--pods", "nri")).toBeUndefined();
+  expect(read("--pods", "nri").role).toBe("no");
   const settings = read("--pods", "nri", "--boot-gate", "yes", "--exempt-namespaces", "dns");
-  expect(settings?.exemptNamespaces).toEqual(["dns", "security"]);
+  expect(settings.exemptNamespaces).toEqual(["dns", "security"]);
+});
+
+it("the boot gate's installer needs no NRI socket", () => {
+  const settings = read("--boot-gate", "install", "--pods", "auto", "--nri-socket", "/nonexistent");
+  expect(settings.exemptNamespaces).toEqual(["ringwall", "kube-system", "security"]);
 });
 
 it("the boot gate needs pods and absolute paths", () => {

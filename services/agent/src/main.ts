@@ -1,5 +1,6 @@
 import { describeError, RingwallError } from "@ringwall/basics";
 import { BusError, optionsHelp, type ServiceOptions, serviceOptions } from "@ringwall/bus";
+import { runGateInstaller } from "./boot-gate.ts";
 import { AGENT_OPTIONS, type AgentOptions } from "./options.ts";
 import { AgentProcess } from "./run-agent.ts";
 
@@ -35,7 +36,9 @@ async function main(): Promise<void> {
   process.once("SIGTERM", () => stop.abort());
   process.once("SIGINT", () => stop.abort());
   try {
-    const agents = await AgentProcess.start(readOptions(), stop.signal);
+    const options = readOptions();
+    if (options.own.bootGate === "install") return await runGateInstaller(options, stop.signal);
+    const agents = await AgentProcess.start(options, stop.signal);
     await stopped;
     await agents.stop();
   } catch (error) {

@@ -87,8 +87,8 @@ export const AGENT_OPTIONS = ownOptions("RINGWALL_", {
   ),
   bootGate: choice(
     "no",
-    ["yes", "no"],
-    "yes: install a CNI plugin that holds pods after a reboot until the rules are loaded",
+    ["yes", "no", "open", "install"],
+    "yes: install a CNI plugin that holds pods after a reboot until the rules are loaded; open: leave the installation to a process with install, which runs no agent",
   ),
   cniConfigDir: text(
     "/etc/cni/net.d",

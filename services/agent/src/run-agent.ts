@@ -23,6 +23,7 @@ import {
   NODE_ATTRIBUTE,
   type NodeNetwork,
   nodeNetworkAttributes,
+  ProblemKind,
   sourceDropKindName,
   withContainerSubnets,
 } from "@ringwall/wire";
@@ -31,9 +32,9 @@ import { bootAgents } from "./boot-agents.ts";
 import {
   areRulesLoaded,
   type BootGateSettings,
+  type RunningBootGate,
   readBootGateSettings,
-  retireBootGate,
-  runBootGate,
+  startBootGate,
 } from "./boot-gate.ts";
 import { restoreBootScript } from "./boot-script.ts";
 import { Connections } from "./connections.ts";
@@ -78,7 +79,7 @@ export class AgentProcess {
   #guestBackend: NftablesGuestBackend | undefined;
   #domainNames: DomainNames | undefined;
   #exemptions: HostExemptions | undefined;
-  #bootGate: ReturnType<typeof runBootGate> | undefined;
+  #bootGate: RunningBootGate | undefined;
   readonly #inventory: InventoryReporter;
   readonly #connections: Connections;
   readonly #identity: Identity;
@@ -174,7 +175,7 @@ export class AgentProcess {
     const { own, httpPort, httpHost, processEnvironment } = this.#options;
     const workloads = await readWorkloads(own);
     const guestOptions = readGuestOptions(own);
-    const gateSettings = readBootGateSettings(own, guestOptions, processEnvironment);
+    const gateSettings = readBootGateSettings(own, processEnvironment);
     const dnsOptions = readDnsOptions(own);
     if (own.backend === "nftables") await requireNftables();
     const locks = workloads.map(({ stateDir }) => this.#lock(() => lockStateDirectory(stateDir)));
@@ -274,14 +275,18 @@ export class AgentProcess {
   }
 
   /** Runs before the rules are loaded, so that the gate also holds pods if loading them fails. */
-  async #startBootGate(settings: BootGateSettings | undefined, workload: string): Promise<void> {
-    const { log } = this.#observers;
-    if (settings === undefined) return retireBootGate(this.#options.own.stateDir, log);
-    const areLoaded = async () =>
-      this.#guests !== undefined &&
-      areRulesLoaded(this.#guests, this.#runtime.get(workload)?.status);
-    const options = { ...settings, log, areRulesLoaded: areLoaded };
-    this.#bootGate = runBootGate(options, () => this.#checkNode(), this.#shutdown.signal);
+  async #startBootGate(settings: BootGateSettings, workload: string): Promise<void> {
+    this.#bootGate = await startBootGate(settings, {
+      log: this.#observers.log,
+      areRulesLoaded: async () =>
+        this.#guests !== undefined &&
+        areRulesLoaded(this.#guests, this.#runtime.get(workload)?.status),
+      checked: (problem) => {
+        this.#runtime.get(workload)?.reportProblem(ProblemKind.PODS_OPEN_AT_BOOT, problem);
+        this.#checkNode();
+      },
+      signal: this.#shutdown.signal,
+    });
   }
 
   /** A network plugin creates its tunnels after the agent has started, and adds a route for each new node. */

@@ -132,7 +132,11 @@ function needs(container: Readonly<Record<string, unknown>>): string[] {
     if (!holds) problems.push(what);
   };
   demand(String(container.image).includes(":"), `image ${String(container.image)} has no tag`);
-  demand(container.readinessProbe !== undefined, "no readinessProbe");
+  // The boot gate's installer serves nothing, and the agent reports its state.
+  demand(
+    container.readinessProbe !== undefined || container.name === "boot-gate",
+    "no readinessProbe",
+  );
   // A start-up probe only holds back the liveness probe.
   demand(
     container.startupProbe !== undefined || container.livenessProbe === undefined,

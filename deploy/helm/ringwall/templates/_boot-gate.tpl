@@ -1,27 +1,21 @@
-{{/* "true" if the agents install the boot gate, else empty. */}}
+{{/* "true" if the nodes get the boot gate, else empty. */}}
 {{- define "ringwall.hasBootGate" -}}
-{{- if and .Values.agent.bootGate (ne .Values.agent.pods "off") }}true{{ end }}
+{{- if and (dig "bootGate" true .Values.agent) (ne .Values.agent.pods "off") }}true{{ end }}
 {{- end }}
 
-{{- define "ringwall.cniConfigDirectory" -}}
-{{ (.Values.agent.cni).configDirectory | default "/etc/cni/net.d" | clean }}
-{{- end }}
-
-{{/* GKE's nodes cannot create /opt/cni/bin, so the agent would not start with that mount. */}}
+{{/* GKE's nodes cannot create /opt/cni/bin. */}}
 {{- define "ringwall.cniBinDirectory" -}}
 {{- $isGke := contains "-gke" .Capabilities.KubeVersion.Version }}
 {{- (.Values.agent.cni).binDirectory | default (ternary "/home/kubernetes/bin" "/opt/cni/bin" $isGke) | clean }}
 {{- end }}
 
-{{/* The directories have the node's paths, because the plugin's script names them. */}}
-{{- define "ringwall.cniMounts" -}}
-- { name: cni-config, mountPath: {{ include "ringwall.cniConfigDirectory" . | quote }} }
-- { name: cni-bin, mountPath: {{ include "ringwall.cniBinDirectory" . | quote }} }
+{{- define "ringwall.exemptNamespaces" -}}
+{{ prepend .Values.agent.exemptNamespaces .Release.Namespace | uniq | join "," }}
 {{- end }}
 
-{{- define "ringwall.cniVolumes" -}}
-- name: cni-config
-  hostPath: { path: {{ include "ringwall.cniConfigDirectory" . | quote }}, type: DirectoryOrCreate }
-- name: cni-bin
-  hostPath: { path: {{ include "ringwall.cniBinDirectory" . | quote }}, type: DirectoryOrCreate }
+{{/* The key of the start-up taint, or empty. Only a registrar that follows the cluster can remove it. */}}
+{{- define "ringwall.startupTaint" -}}
+{{- if eq (get .Values.controlPlane.env "RINGWALL_KUBERNETES" | default "on" | toString) "on" }}
+{{- hasKey .Values "startupTaint" | ternary .Values.startupTaint "ringwall.io/agent-not-ready" }}
+{{- end }}
 {{- end }}

@@ -23,7 +23,7 @@ securityContext:
   seccompProfile: { type: RuntimeDefault }
 nodeSelector: {{- merge (dict "kubernetes.io/os" "linux") (.root.Values.controlPlane.nodeSelector | default dict) | toYaml | nindent 2 }}
 {{- $tolerations := .root.Values.controlPlane.tolerations }}
-{{- with .root.Values.startupTaint }}
+{{- with include "ringwall.startupTaint" .root }}
 {{- $tolerations = append $tolerations (dict "key" . "operator" "Exists") }}
 {{- end }}
 {{- with $tolerations }}
@@ -44,14 +44,19 @@ nodeAffinity:
 {{- end }}
 
 {{/* Pod fields of the agent, and of the pod that removes its rules. */}}
-{{- define "ringwall.nodePod" -}}
-hostNetwork: true
+{{- define "ringwall.agentPod" -}}
+{{ include "ringwall.nodePod" . }}
 {{- with include "ringwall.priorityClass" . }}
 priorityClassName: {{ . }}
 {{- end }}
+affinity: {{- include "ringwall.nodeAffinity" . | nindent 2 }}
+{{- end }}
+
+{{/* Pod fields of whatever runs on the agents' nodes. */}}
+{{- define "ringwall.nodePod" -}}
+hostNetwork: true
 tolerations:
   - { operator: Exists }
-affinity: {{- include "ringwall.nodeAffinity" . | nindent 2 }}
 {{- with .Values.agent.nodeSelector }}
 nodeSelector: {{- toYaml . | nindent 2 }}
 {{- end }}

@@ -26,17 +26,10 @@
   "RINGWALL_DNS_GRACE" (($agent.dns).grace | default "10m")
   "RINGWALL_DNS_OBSERVE" (($agent.dns).observe | default false | ternary "yes" "no")
   "RINGWALL_PODS" $agent.pods
-  "RINGWALL_EXEMPT_NAMESPACES" (prepend $agent.exemptNamespaces .Release.Namespace | uniq | join ",")
+  "RINGWALL_EXEMPT_NAMESPACES" (include "ringwall.exemptNamespaces" .)
+  "RINGWALL_BOOT_GATE" (include "ringwall.hasBootGate" . | empty | ternary "no" "open")
   "RINGWALL_HTTP_HOST" "127.0.0.1"
-  "RINGWALL_HTTP_PORT" (toString (int $agent.httpPort)) }}
-{{- $hasGate := include "ringwall.hasBootGate" . }}
-{{- if $hasGate }}
-{{- $env = merge $env (dict
-  "RINGWALL_BOOT_GATE" "yes"
-  "RINGWALL_CNI_CONFIG_DIR" (include "ringwall.cniConfigDirectory" .)
-  "RINGWALL_CNI_BIN_DIR" (include "ringwall.cniBinDirectory" .)
-  "RINGWALL_NODE_SHELL" "/node/bin/sh") }}
-{{- end -}}
+  "RINGWALL_HTTP_PORT" (toString (int $agent.httpPort)) -}}
 # One agent on each node. It runs in the node's network, so it starts without pod networking or DNS.
 apiVersion: apps/v1
 kind: DaemonSet
@@ -60,7 +53,7 @@ spec:
       # Puts the pods' resolver into the agent's resolv.conf, so that rules by domain name trust it.
       dnsPolicy: ClusterFirstWithHostNet
       terminationGracePeriodSeconds: 15
-      {{- include "ringwall.nodePod" . | nindent 6 }}
+      {{- include "ringwall.agentPod" . | nindent 6 }}
       containers:
         - name: agent
           {{- include "ringwall.image" . | nindent 10 }}
@@ -94,10 +87,6 @@ spec:
             {{- if $usesNri }}
             - { name: nri, mountPath: /var/run/nri, readOnly: true }
             {{- end }}
-            {{- if $hasGate }}
-            {{- include "ringwall.cniMounts" . | nindent 12 }}
-            - { name: node-bin, mountPath: /node/bin, readOnly: true }
-            {{- end }}
       volumes:
         - name: state
           hostPath: { path: /var/lib/ringwall, type: DirectoryOrCreate }
@@ -121,11 +110,5 @@ spec:
         # Mount the directory, because the runtime recreates its socket when it restarts.
         - name: nri
           hostPath: { path: {{ quote $agent.nriDirectory }}, type: DirectoryOrCreate }
-        {{- end }}
-        {{- if $hasGate }}
-        {{- include "ringwall.cniVolumes" . | nindent 8 }}
-        # Shows whether the node has a shell, without which the gate would fail every pod.
-        - name: node-bin
-          hostPath: { path: /bin }
         {{- end }}
 {{- include "ringwall.priorityQuota" (dict "root" . "metadata" (dict "name" "agent" "namespace" .Release.Namespace)) }}

@@ -59,7 +59,7 @@ rules:
     resources: ["httproutes", "grpcroutes", "tcproutes", "udproutes", "referencegrants"]
     verbs: ["list", "watch"]
   {{- end }}
-  {{- if .Values.startupTaint }}
+  {{- if include "ringwall.startupTaint" . }}
   - apiGroups: [""]
     resources: ["nodes"]
     verbs: ["patch"]

@@ -28,7 +28,7 @@
 {{- if $.Values.httpRoutesByConnection }}
 {{- $_ := set $env "RINGWALL_HTTP_ROUTES_BY_CONNECTION" "on" }}
 {{- end }}
-{{- with $.Values.startupTaint }}
+{{- with include "ringwall.startupTaint" $ }}
 {{- $_ := set $env "RINGWALL_STARTUP_TAINT" . }}
 {{- end }}
 {{- end }}

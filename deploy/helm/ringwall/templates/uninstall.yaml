@@ -4,6 +4,7 @@ once, so a pre-delete hook could not tell that from an uninstall. A `preStop` ho
 */ -}}
 {{- /* The pod that the Job runs on each node. The kubelet fills in the Job's own pod as its owner. */}}
 {{- define "ringwall.cleanupPod" -}}
+{{- $hasGate := include "ringwall.hasBootGate" . -}}
 metadata:
   generateName: cleanup-
   labels: { app.kubernetes.io/name: cleanup }
@@ -14,7 +15,7 @@ spec:
   serviceAccountName: uninstall
   automountServiceAccountToken: false
   restartPolicy: OnFailure
-  {{- include "ringwall.nodePod" . | nindent 2 }}
+  {{- include "ringwall.agentPod" . | nindent 2 }}
   containers:
     - name: cleanup
       {{- include "ringwall.image" . | nindent 6 }}
@@ -27,31 +28,33 @@ spec:
           # A boot gate that reads "off" holds no pod, and removes itself and this file when it is called.
           record=/var/lib/ringwall/boot-gate
           [ ! -e $record ] || echo off >$record
-          {{- if include "ringwall.hasBootGate" . }}
-          gate={{ include "ringwall.cniBinDirectory" . }}/ringwall-gate
-          [ ! -e $gate ] || sh $gate remove
-          {{- end }}
           find /var/lib/ringwall /run/ringwall -mindepth 1 ! -path $record -delete
+          {{- if $hasGate }}
+          gate={{ include "ringwall.cniBinDirectory" . }}/ringwall-gate
+          [ ! -e /node$gate ] || chroot /node /bin/sh $gate remove
+          {{- end }}
       terminationMessagePolicy: FallbackToLogsOnError
       resources: {{- toYaml .Values.agent.resources | nindent 8 }}
       securityContext:
         runAsUser: 0
         allowPrivilegeEscalation: false
         readOnlyRootFilesystem: true
-        capabilities: { drop: ["ALL"], add: ["NET_ADMIN"] }
+        capabilities: { drop: ["ALL"], add: ["NET_ADMIN"{{ if $hasGate }}, "DAC_OVERRIDE", "SYS_CHROOT"{{ end }}] }
       volumeMounts:
         - { name: state, mountPath: /var/lib/ringwall }
         - { name: run, mountPath: /run/ringwall }
-        {{- if include "ringwall.hasBootGate" . }}
-        {{- include "ringwall.cniMounts" . | nindent 8 }}
+        {{- if $hasGate }}
+        - { name: node, mountPath: /node }
         {{- end }}
   volumes:
     - name: state
       hostPath: { path: /var/lib/ringwall, type: DirectoryOrCreate }
     - name: run
       hostPath: { path: /run/ringwall, type: DirectoryOrCreate }
-    {{- if include "ringwall.hasBootGate" . }}
-    {{- include "ringwall.cniVolumes" . | nindent 4 }}
+    {{- if $hasGate }}
+    # A mount of the CNI directories themselves would keep this pod off a node that cannot have them.
+    - name: node
+      hostPath: { path: / }
     {{- end }}
 {{- end }}
 

@@ -91,7 +91,8 @@ export {
 export { readAdmittedProjects } from "@ringwall/rendered";
 export { type ApplyOutcome, type ApplyRequest, applyPolicy } from "./apply.ts";
 export { type BootState, boot } from "./boot.ts";
-export { BootGate, type BootGateOptions, turnOffBootGate } from "./boot-gate/boot-gate.ts";
+export { GateInstaller, type GateInstallerOptions } from "./boot-gate/gate-installer.ts";
+export { GateOpener, turnOffBootGate } from "./boot-gate/gate-opener.ts";
 export {
   CONTAINER_LIST_MAX_AGE_MS,
   CONTAINER_LIST_TOO_OLD,

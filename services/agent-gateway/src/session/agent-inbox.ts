@@ -193,7 +193,7 @@ export class AgentInbox {
     if (sync.has.version > 0 || sync.enforces) logs.noteAgentPolicy(agent.workload);
     const presence = new Presence(moment(), hello);
     const session = { agent, sync, presence, status: new SessionStatus() };
-    showHostProblems(session, hello.problems);
+    showHostProblems(this.#deps.context, session, hello.problems);
     table.open(session, logs.registry.has(workload));
     this.#acknowledge(session);
     const taken = create(SessionTakenSchema, {
@@ -251,7 +251,7 @@ export class AgentInbox {
   }
 
   #handleAck(session: Session, ack: PolicyAck, moment: StepClock): void {
-    showHostProblems(session, ack.problems);
+    showHostProblems(this.#deps.context, session, ack.problems);
     this.#deps.reconciler.recordOutcome(session, session.sync.handleAck(ack, moment));
     session.status.touch();
     this.#deps.events.acked(session.agent.workload, ack);
@@ -337,7 +337,7 @@ export class AgentInbox {
         status.setContainerNotes(body.value.containerNotes);
         const guests = this.#deps.guests.of(session)?.members.values() ?? [];
         showNameProblem([session, ...guests], body.value.nameProblem);
-        showHostProblems(session, body.value.problems);
+        showHostProblems(this.#deps.context, session, body.value.problems);
         if (sync.has.version !== version) status.touch();
         reconciler.reconcile(session);
         this.#checkRegistration(session);

@@ -1,14 +1,16 @@
+import { create, toBinary } from "@bufbuild/protobuf";
 import {
   AckStatus,
   AgentState,
   enforcesLatestPolicy,
   ProblemKind,
   StatusReason,
+  WorkloadRecordSchema,
 } from "@ringwall/wire";
 import { expect, it } from "vitest";
 import { Bench } from "../testing/bench.ts";
 import { type GuestScene, HOST, syncedGuests } from "../testing/guest-scene.ts";
-import { advance } from "../testing/records.ts";
+import { advance, registered } from "../testing/records.ts";
 import { A, B, withHead } from "../testing/scenes.ts";
 
 const { DEGRADED, SYNCED } = AgentState;
@@ -72,6 +74,7 @@ it.each([
   [ProblemKind.NAMES_NOT_LEARNED, "names not learned: why", true],
   [ProblemKind.EXEMPTIONS_NOT_UPDATED, "exemptions not updated: why", true],
   [ProblemKind.NOT_GUARDED, "not guarded: why", true],
+  [ProblemKind.PODS_OPEN_AT_BOOT, "pods open at boot: why", true],
   [99, "why", false],
 ])("a host with problem %i shows `%s`, and converged is %s", (kind, detail, converged) => {
   const { bench, session, claim } = acknowledgedWith(kind);
@@ -117,4 +120,18 @@ it("open bridges hold up a rollout on other gateways, in a new session and once 
   bench.wait(60_000);
   expect(bench.convergence().missing).toMatchObject([{ reason: "offline" }]);
   expect(bench.status("web-1").problems).toEqual([ProblemKind.BRIDGES_NOT_CUT]);
+});
+
+it("a node without a boot gate is DEGRADED, unless its label says that it requires the NRI plugin", () => {
+  const { bench, session, problems, claim } = acknowledgedWith(ProblemKind.PODS_OPEN_AT_BOOT);
+  const stateWith = (label: string, pods: string) => {
+    const labels = { "kubernetes.io/node/ringwall.io/nri-required": label };
+    const record = create(WorkloadRecordSchema, { id: "web-1", labels, attributes: { pods } });
+    bench.feed({ ...registered("rw", "web-1"), payload: toBinary(WorkloadRecordSchema, record) });
+    bench.up("web-1", session, { case: "heartbeat", value: { ...claim, problems } });
+    return bench.state("web-1");
+  };
+  expect(stateWith("true", "nri")).toBe(SYNCED);
+  expect(stateWith("false", "nri")).toBe(DEGRADED);
+  expect(stateWith("true", "registry")).toBe(DEGRADED);
 });

@@ -60,6 +60,8 @@ export class SessionStatus {
   #problems = NO_PROBLEMS;
   /** Why the gateway cannot deliver policies for the containers that a host's policy admits. */
   #containerProblem: string | undefined;
+  /** True for a node whose pods wait for the agent without a boot gate. */
+  #requiresPlugin = false;
   /** The guests of other hosts that a host lists, by id. */
   #foreignGuests: Map<string, GuestGap> | undefined;
   /** True if the policy that the host has for a guest belongs to an earlier instance. */
@@ -123,8 +125,11 @@ export class SessionStatus {
 
   get #allProblems(): ReadonlyMap<ProblemKind, string> {
     const found = this.#containerProblem;
-    if (found === undefined) return this.#problems;
-    return new Map(this.#problems).set(ProblemKind.CONTAINERS_NOT_FOLLOWED, found);
+    if (found === undefined && !this.#requiresPlugin) return this.#problems;
+    const all = new Map(this.#problems);
+    if (found !== undefined) all.set(ProblemKind.CONTAINERS_NOT_FOLLOWED, found);
+    if (this.#requiresPlugin) all.delete(ProblemKind.PODS_OPEN_AT_BOOT);
+    return all;
   }
 
   get problems(): ProblemKind[] {
@@ -222,6 +227,12 @@ export class SessionStatus {
     if (cause === undefined) problems.delete(kind);
     else problems.set(kind, cause);
     this.#problems = problems;
+    this.touch();
+  }
+
+  setRequiresPlugin(requires: boolean): void {
+    if (this.#requiresPlugin === requires) return;
+    this.#requiresPlugin = requires;
     this.touch();
   }
 

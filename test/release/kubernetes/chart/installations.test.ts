@@ -33,7 +33,7 @@ const CUSTOM = [
   "controlPlane.env.RINGWALL_GUARD=7d,controlPlane.nodeSelector.pool=system",
   "controlPlane.tolerations[0].operator=Exists,revocations.persistent=false",
   "gatewayRoutes=true",
-  "setup.enabled=true,agent.seLinuxOptions.type=spc_t,startupTaint=ringwall.io/agent-not-ready",
+  "setup.enabled=true,agent.seLinuxOptions.type=spc_t,startupTaint=example.com/new",
   "alerts.hosts={chat.example.org,10.0.0.9:8080},alerts.secret=alert-urls",
   "agent.pods=off,agent.env.RINGWALL_CUT_ESTABLISHED=yes,agent.nodeSelector.pool=web",
 ].join(",");
@@ -44,7 +44,7 @@ const CONSOLE = [
   "console.observerGroups={Network Security}",
 ].join(",");
 
-for (const values of ["profile=small", "profile=ha,agent.bootGate=true", CUSTOM]) {
+for (const values of ["profile=small", "profile=ha", CUSTOM]) {
   describe(values === CUSTOM ? "custom values" : values, () => {
     defineInstallationTests(parseManifests("chart", renderChart("--set", values)));
   });
@@ -110,6 +110,15 @@ describe("deploy/kubernetes", () => {
       expect(readFileSync(join(PLAIN_FOLDER, file), "utf8"), hint).toBe(text);
     });
   }
+
+  it("the boot gate is on, and only its own pods mount the CNI directories", {
+    tags: "core",
+  }, () => {
+    const agent = JSON.stringify(find(plain, "DaemonSet agent"));
+    expect(agent).toContain('{"name":"RINGWALL_BOOT_GATE","value":"open"}');
+    expect(agent).not.toContain("/cni");
+    expect(JSON.stringify(find(plain, "DaemonSet boot-gate"))).toContain("/opt/cni/bin");
+  });
 
   it.each(RELEASED)("%s keeps its name and its immutable selector", { tags: "core" }, (title) => {
     expect(at(find(plain, title), "spec", "selector", "matchLabels")).toEqual({

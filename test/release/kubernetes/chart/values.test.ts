@@ -61,20 +61,24 @@ const CASES: readonly Case[] = [
     ["values: [windows]", "values: [fargate]", "kubernetes.io/os: linux", "optional: true"],
   ],
   [
-    "agent.bootGate=true,setup.enabled=true",
+    "setup.enabled=true",
     [
-      'BOOT_GATE, value: "yes"',
+      'BOOT_GATE, value: "open"',
+      '"--boot-gate", "install"',
       'CNI_CONFIG_DIR, value: "/etc/cni/net.d"',
       'path: "/opt/cni/bin"',
       "gate=/opt/cni/bin/ringwall-gate",
     ],
   ],
   [
-    "agent.bootGate=true,agent.cni.binDirectory=/data/cni/",
+    "agent.cni.binDirectory=/data/cni/",
     ['CNI_BIN_DIR, value: "/data/cni"', 'mountPath: "/data/cni"', 'path: "/etc/cni/net.d"'],
     ["/opt/cni"],
   ],
-  ["setup.enabled=true,agent.bootGate=false", [], ["BOOT_GATE", "/cni", "node-bin"]],
+  ["setup.enabled=true,agent.bootGate=false", ['BOOT_GATE, value: "no"'], ["/cni", "chroot"]],
+  ["profile=small", ['STARTUP_TAINT, value: "ringwall.io/agent-not-ready"', 'verbs: ["patch"]']],
+  ["startupTaint=", [], ["STARTUP_TAINT", "agent-not-ready", 'verbs: ["patch"]']],
+  ["controlPlane.env.RINGWALL_KUBERNETES=off", [], ["STARTUP_TAINT"]],
   [
     "agent.pods=auto",
     ['FALLBACK_PORTS, value: "ssh,tcp/10250,tcp/6443,tcp/2379,tcp/2380"', 'ACCEPT, value: ""'],
@@ -85,7 +89,7 @@ const CASES: readonly Case[] = [
     ['"ssh,tcp/10250,tcp/6443,tcp/2379,tcp/2380,tcp/50000"'],
   ],
   ["agent.alwaysAccept={tcp/22@10.0.0.0/24}", ['ACCEPT, value: "tcp/22@10.0.0.0/24"']],
-  ["agent.bootGate=true,agent.pods=off", [], ["BOOT_GATE", "/cni"]],
+  ["agent.pods=off", ['BOOT_GATE, value: "no"'], ["/cni"]],
   ["agent.priorityClassName=", [], ["priorityClassName", "ResourceQuota"]],
 ];
 
@@ -119,7 +123,7 @@ describe("a values file of 0.8.0", () => {
 });
 
 it("the boot gate uses GKE's directory of CNI plugins there", () => {
-  const flags = ["--set", "agent.bootGate=true", "--kube-version", "v1.34.1-gke.100"];
+  const flags = ["--kube-version", "v1.34.1-gke.100"];
   expect(renderChartIn(CHART, flags)).toContain('CNI_BIN_DIR, value: "/home/kubernetes/bin"');
 });
 

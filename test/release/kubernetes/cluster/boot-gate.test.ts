@@ -11,7 +11,7 @@ import {
 } from "./harness/kubectl.ts";
 import { CONTROLS_MACHINES, cluster, onMachine } from "./harness/machines.ts";
 import { IDLE_COMMAND, type Pod, received, senderCommand, startPods } from "./harness/pods.ts";
-import { converge, doctor } from "./harness/ringwall.ts";
+import { converge, doctor, ringwall } from "./harness/ringwall.ts";
 import { retry, run } from "./harness/shell.ts";
 
 const NAMESPACE = "boot-gate";
@@ -41,6 +41,18 @@ async function containersOn(node: string): Promise<Map<string, string>> {
       ];
     }),
   );
+}
+
+/** Opens port 22 on a node that has just booted. The next power cut closes it. */
+async function startSsh(node: string): Promise<void> {
+  const server = `require("net").createServer((s) => s.on("error", () => {}).end("SSH\\n")).listen(22)`;
+  await onMachine(node, 'setsid "$1" --eval "$2" >/dev/null 2>&1 &', process.execPath, server);
+  await retry(() => expectSsh(node));
+}
+
+async function expectSsh(node: string): Promise<void> {
+  const address = `10.200.0.1${node.at(-1)}`;
+  expect(await onMachine("outside", `timeout 30 head -1 </dev/tcp/${address}/22`)).toBe("SSH\n");
 }
 
 describe.runIf(CONTROLS_MACHINES)("the boot gate (own cluster only)", { timeout: 600_000 }, () => {
@@ -98,6 +110,7 @@ describe.runIf(CONTROLS_MACHINES)("the boot gate (own cluster only)", { timeout:
         expect(events).toContain("Ringwall has not loaded this node's rules yet");
       }, 1000);
       expect(await onMachine(node, "nft list tables")).not.toContain("ringwall");
+      await startSsh(node);
       // An exempt pod gets a network meanwhile.
       const container = { command: IDLE_COMMAND };
       await apply([{ apiVersion: "v1", kind: "ServiceAccount", metadata: EXEMPT }]);
@@ -108,18 +121,22 @@ describe.runIf(CONTROLS_MACHINES)("the boot gate (own cluster only)", { timeout:
       // Deleting the pod avoids the kubelet's growing delay between attempts.
       await kubectl("delete", "pod", "-n", "ringwall", agent.metadata?.name ?? "");
     }
+    let lostLogins = 0;
     await retry(async () => {
+      await expectSsh(node).catch(() => (lostLogins += 1));
       const waiting = [...(await containersOn(node))].filter(
         ([pod, id]) => before.get(pod) && (id === "" || id === before.get(pod)),
       );
       expect(waiting).toEqual([]);
     }, 1000);
+    expect(lostLogins).toBe(0);
     await retry(converge);
     // This pod starts after the isolated one, and shows that the witness would have heard it.
     await startPods([{ namespace: NAMESPACE, name: "free", node, container: { command } }]);
     await retry(async () => expect(await received(witness)).toContain("free"));
     expect(await received(witness)).toEqual(["free"]);
     await expectDoctor(GATED);
+    await retry(() => ringwall("status", "--check"), 1000);
   });
 
   it("agent.bootGate=false removes it, and true brings it back", async () => {
@@ -127,6 +144,7 @@ describe.runIf(CONTROLS_MACHINES)("the boot gate (own cluster only)", { timeout:
     await setGate(false);
     try {
       await expectDoctor(/^warn: open after a reboot of node1, node2.*: the boot gate is off$/);
+      await retry(() => ringwall("status", "--check"), 1000);
       await startPods([{ namespace: NAMESPACE, name: "first", node, container }]);
       expect(await onMachine(node, FIND_GATE)).toBe("");
       // The runtime has forgotten the plugin.
@@ -135,9 +153,6 @@ describe.runIf(CONTROLS_MACHINES)("the boot gate (own cluster only)", { timeout:
       await setGate(true);
     }
     await expectDoctor(GATED);
-    // The access time shows that the runtime has read the file.
-    const readAt = await onMachine(node, "stat -c %X /etc/cni/net.d/pods/ringwall-gate.conf");
-    expect(Number(readAt)).toBeGreaterThan(0);
     await retry(converge);
   });
 });

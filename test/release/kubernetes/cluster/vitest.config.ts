@@ -8,6 +8,7 @@ const LAST = [
   "outside-host.test.ts",
   "commands.test.ts",
   "boot-gate.test.ts",
+  "boot-gate-faults.test.ts",
   "nodes.test.ts",
   "overlay.test.ts",
   "route-outages.test.ts",
@@ -26,7 +27,10 @@ class Sequencer extends BaseSequencer {
 }
 
 /** Returns a suite that installs Ringwall on the cluster that KUBECONFIG names, and runs these files. */
-export function defineClusterSuite(files: string, options: { bail?: number } = {}): ViteUserConfig {
+export function defineClusterSuite(
+  files: string,
+  options: { bail?: number; globalSetup?: string[] } = {},
+): ViteUserConfig {
   return defineSuite({
     include: [`test/release/kubernetes/cluster/${files}.test.ts`],
     globalSetup: ["test/release/kubernetes/cluster/global-setup.ts"],

@@ -1,10 +1,13 @@
 // Runs the installed plugin with real shells, on a node that is a temporary directory.
 import { spawnSync } from "node:child_process";
 import * as fs from "node:fs";
+import { createServer } from "node:http2";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
-import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { BootGate, type BootGateOptions, turnOffBootGate } from "./boot-gate.ts";
+import { BinaryWriter } from "@bufbuild/protobuf/wire";
+import { afterEach, beforeEach, describe, expect, it, onTestFinished } from "vitest";
+import { GateInstaller, type GateInstallerOptions } from "./gate-installer.ts";
+import { GateOpener, REPORT_SECONDS, turnOffBootGate } from "./gate-opener.ts";
 import { HOLD_LIMIT_SECONDS } from "./plugin-script.ts";
 
 const SHELLS = [["/bin/sh"], ["/bin/bash", "--posix"], ["/usr/bin/busybox", "sh"]].filter(
@@ -43,25 +46,40 @@ function reboot({ keepsRun = false } = {}): void {
   areLoaded = false;
 }
 
-async function startAgent(more: Partial<BootGateOptions> = {}): Promise<BootGate> {
+const directories = () => ({
+  config: at("net.d"),
+  bin: at("bin"),
+  state: at("state"),
+  runtime: at("run/ringwall"),
+  proc: at("proc"),
+});
+
+/** Starts the agent's part and the installer. The result's `state` is what the agent reports. */
+async function startAgent(more: Partial<GateInstallerOptions> = {}) {
   fs.mkdirSync(at("run/ringwall"), { recursive: true });
-  const gate = new BootGate({
-    directories: {
-      config: at("net.d"),
-      bin: at("bin"),
-      state: at("state"),
-      runtime: at("run/ringwall"),
-      proc: at("proc"),
-    },
+  const common = { directories: directories(), log: () => {} };
+  const opener = new GateOpener({ ...common, areRulesLoaded: async () => areLoaded });
+  const installer = new GateInstaller({
+    ...common,
     shell: at("node/sh"),
     exemptNamespaces: ["ringwall", "kube-system"],
-    areRulesLoaded: async () => areLoaded,
     isInMemory: async () => false,
-    log: () => {},
+    containerdSocket: at("containerd.sock"),
     ...more,
   });
-  await gate.sync();
-  return gate;
+  const sync = async (uptime?: number) => {
+    if (uptime !== undefined) setUptime(uptime);
+    for (const part of [opener, installer, opener]) await part.sync();
+  };
+  await sync();
+  return {
+    opener,
+    installer,
+    sync,
+    get state() {
+      return opener.state;
+    },
+  };
 }
 
 /** Calls the plugin as a runtime does. By default, it can start no other program. */
@@ -83,8 +101,26 @@ function isHeld(namespace: string | undefined): boolean {
   return status !== 0;
 }
 
-/** Sets the access time, as the runtime's read does on a file system that records it. */
-const readDropIn = (): void => fs.utimesSync(at(DROP_IN), new Date(), new Date());
+/** Answers the CRI's `Status` call as containerd 2.1 does. Changes of the result take effect. */
+async function serveContainerd(more: object = {}) {
+  const runtime = { config: at("net.d/"), bin: at("bin"), plugins: ["bridge"], status: 0, ...more };
+  const server = createServer((_request, response) => {
+    const Plugins = runtime.plugins.map((type) => ({ Network: { type } }));
+    const config = {
+      PluginConfDir: runtime.config,
+      PluginDirs: ["/usr/lib/cni", runtime.bin],
+      Networks: [{ Config: { Plugins } }],
+    };
+    const writer = new BinaryWriter().tag(1, 2).bytes(new Uint8Array());
+    for (const [key, value] of Object.entries({ config: {}, cniconfig: config }))
+      writer.tag(2, 2).fork().tag(1, 2).string(key).tag(2, 2).string(JSON.stringify(value)).join();
+    response.addTrailers({ "grpc-status": runtime.status });
+    response.end(Buffer.concat([Buffer.alloc(5), writer.finish()]));
+  });
+  await new Promise<void>((resolve) => server.listen(at("containerd.sock"), resolve));
+  onTestFinished(() => void server.close());
+  return runtime;
+}
 
 beforeEach(() => {
   root = fs.mkdtempSync(join(tmpdir(), "ringwall gate's-"));
@@ -205,12 +241,32 @@ describe("the gate", () => {
   it("removes itself at its next call once it is turned off", async () => {
     await startAgent();
     reboot();
-    expect(await turnOffBootGate(at("state"))).toBe(true);
+    expect(await turnOffBootGate(directories())).toBe(true);
     expect(isHeld("shop")).toBe(false);
     expect(call("ADD", "shop", {}, process.env.PATH)).toEqual({ status: 0, output: RESULT });
     expect(fs.readdirSync(at("net.d"))).toEqual(["10-pods.conflist"]);
     expect([has(PLUGIN), fs.readdirSync(at("state"))]).toEqual([false, []]);
-    expect(await turnOffBootGate(at("state"))).toBe(false);
+    expect(await turnOffBootGate(directories())).toBe(false);
+  });
+
+  it("is not installed again by an installer that outlives it", async () => {
+    const { installer } = await startAgent();
+    await turnOffBootGate(directories());
+    call("DEL", "shop", {}, process.env.PATH);
+    await installer.sync();
+    expect([has(PLUGIN), has(DROP_IN), fs.readdirSync(at("state"))]).toEqual([false, false, []]);
+  });
+
+  it("stays open when an agent takes over from 0.8.0, whose files the installer leaves alone", async () => {
+    const gate = await startAgent();
+    const bootId = fs.readFileSync(at("proc/sys/kernel/random/boot_id"), "utf8");
+    write("run/ringwall/boot-gate", `open ${bootId}`);
+    write(PLUGIN, "old");
+    await gate.installer.sync();
+    expect(fs.readFileSync(at(PLUGIN), "utf8")).toBe("old");
+    areLoaded = false;
+    await startAgent();
+    expect(isHeld("shop")).toBe(false);
   });
 
   it("leaves the drop-ins of other plugins when it is removed", async () => {
@@ -244,24 +300,35 @@ describe("the gate's state", () => {
     expect([(await startAgent()).state, has(PLUGIN), has(DROP_IN)]).toEqual([state, false, false]);
   });
 
-  it("is active once the runtime has read the drop-in", async () => {
+  it("is active once containerd has loaded the drop-in", async () => {
     linkShell("/bin/busybox")();
+    const containerd = await serveContainerd();
     const gate = await startAgent();
     await gate.sync();
-    expect(gate.state).toBe("unconfirmed");
-    readDropIn();
+    expect([gate.state, gate.installer.isUrgent]).toEqual(["unconfirmed", true]);
+    containerd.plugins.push("ringwall-gate");
     await gate.sync();
-    expect([gate.state, gate.isUrgent]).toEqual(["active", false]);
+    expect([gate.state, gate.installer.isUrgent]).toEqual(["active", false]);
   });
 
-  it("is active after a call for the present network, but not after a late read", async () => {
+  it.each([
+    ["unused-directory", "looks for plugins elsewhere", { bin: "/usr/libexec/cni" }],
+    ["unconfirmed", "fails to answer", { status: 14 }],
+  ])("is %s if containerd %s, and it is given no plugin", async (state, _, more) => {
+    await serveContainerd(more);
+    expect([(await startAgent()).state, has(PLUGIN), has(DROP_IN)]).toEqual([state, false, false]);
+  });
+
+  it.each([
+    ["no containerd", undefined],
+    ["Docker's containerd", { status: 12 }],
+    ["a containerd that has other networks", { config: "/elsewhere", plugins: ["ringwall-gate"] }],
+  ])("beside %s is active only after a call for the present network", async (_, more) => {
+    if (more !== undefined) await serveContainerd(more);
     const gate = await startAgent();
-    setUptime(100);
-    await gate.sync();
-    readDropIn();
     call("ADD", "shop", { name: "other" });
-    await gate.sync();
-    expect([gate.state, gate.isUrgent]).toEqual(["unconfirmed", false]);
+    await gate.sync(100);
+    expect([gate.state, gate.installer.isUrgent]).toEqual(["unconfirmed", false]);
     call("ADD", "shop");
     await gate.sync();
     expect(gate.state).toBe("active");
@@ -270,11 +337,28 @@ describe("the gate's state", () => {
     expect([gate.state, has("net.d/new/ringwall-gate.conf")]).toEqual(["unconfirmed", true]);
   });
 
+  it("is active after a reboot if the runtime has called the gate before the agent started", async () => {
+    await startAgent();
+    reboot();
+    call("ADD", "kube-system", {}, process.env.PATH);
+    expect((await startAgent()).state).toBe("active");
+  });
+
+  it("is no-installer once the installer has been silent for too long", async () => {
+    const gate = await startAgent();
+    setUptime(20 + REPORT_SECONDS);
+    await gate.opener.sync();
+    expect(gate.state).toBe("unconfirmed");
+    setUptime(21 + REPORT_SECONDS);
+    await gate.opener.sync();
+    expect(gate.state).toBe("no-installer");
+  });
+
   it("is volatile in memory or after a loss, until the files have survived a reboot", async () => {
     const stateAtStart = async (isInMemory: boolean) => {
       areLoaded = true;
       const gate = await startAgent({ isInMemory: async () => isInMemory });
-      readDropIn();
+      call("ADD", "shop");
       await gate.sync();
       return gate.state;
     };

@@ -5,14 +5,14 @@ export const HOLD_LIMIT_SECONDS = 600;
 
 /**
  * Returns a chained CNI plugin that fails a pod's `ADD` until the agent has opened the gate in this
- * boot. It is POSIX sh with builtins only, except that its removal uses `rm`. See
+ * boot. It is POSIX sh with builtins only, except for `mkdir`, and `rm` in its removal. See
  * https://www.cni.dev/docs/spec/.
  */
 export function pluginScript(
   directories: GateDirectories,
   exemptNamespaces: readonly string[],
 ): string {
-  const { firstHeld, bootId, ...paths } = gatePathsOf(directories);
+  const { firstHeld, bootId, report: _, ...paths } = gatePathsOf(directories);
   const settings = {
     ...paths,
     first_held: firstHeld,
@@ -31,7 +31,7 @@ export function pluginScript(
 
 const HEADER = `#!/bin/sh
 # Ringwall's boot gate: pods get no network until the agent has loaded its rules.
-# The agent writes this file. To remove the gate, run it with the argument "remove".
+# Ringwall writes this file. To remove the gate, run it with the argument "remove".
 `;
 
 const BODY = `
@@ -157,6 +157,7 @@ case $CNI_COMMAND in
     if [ "$state" != off ]; then
       read_words "$boot_id"
       boot=$first
+      [ -d "\${called%/*}" ] || mkdir "\${called%/*}" 2>/dev/null
       { echo "$boot $network" >"$called"; } 2>/dev/null
       if ! is_exempt && must_wait; then
         fail 11 "Ringwall has not loaded this node's rules yet; if no agent runs, pods start in $left s"
@@ -168,7 +169,7 @@ case $CNI_COMMAND in
   # A failed STATUS would make the node NotReady, and stop the exempt pods too.
   *) exit 0 ;;
 esac
-# Once the gate is turned off, the agent no longer has access to the CNI directories.
+# Once the gate is turned off, no installer runs.
 [ "$state" != off ] || remove_gate >/dev/null 2>&1
 exit 0
 `;

@@ -1,16 +1,22 @@
 /** Checks that no pod can start on a rebooted node before its agent has loaded the rules. */
 import { count } from "@ringwall/client";
-import { type Check, listed, ok, warn } from "@ringwall/host-setup/check";
-import { NODE_LABEL_PREFIX, nodeWorkloadId } from "@ringwall/kubernetes";
-import { type BootGateState, NODE_ATTRIBUTE, type WorkloadRecord } from "@ringwall/wire";
+import { type Check, fail, listed, ok, warn } from "@ringwall/host-setup/check";
+import { nodeWorkloadId } from "@ringwall/kubernetes";
+import {
+  BOOT_GATE_CAUSES,
+  type BootGateCause,
+  isBootGateState,
+  NODE_ATTRIBUTE,
+  PLUGIN_REQUIRED_LABEL,
+  requiresNriPlugin,
+  type WorkloadRecord,
+} from "@ringwall/wire";
 import type { PlacedNode } from "../kubernetes/read-nodes.ts";
 
 const SUBJECT = "pods at boot";
 const GUIDE = "docs/kubernetes/nodes.md#boot-gate";
 
-/** A runtime does not tell its plugins whether they are required, so the operator labels the Node. */
-const REQUIRED_LABEL = "ringwall.io/nri-required";
-const REQUIRE_PLUGIN = `require the NRI plugin and label the node ${REQUIRED_LABEL}=true`;
+const REQUIRE_PLUGIN = `require the NRI plugin and label the node ${PLUGIN_REQUIRED_LABEL}=true`;
 
 type Feature = "gate" | "requiredPlugin";
 
@@ -20,36 +26,20 @@ const FIRST_VERSIONS: ReadonlyMap<string, Readonly<Record<Feature, string>>> = n
   ["cri-o", { gate: "1.34", requiredPlugin: "1.34" }],
 ]);
 
-/** Why a gate is not active, and what makes it so. Without a `fix`, the gate does not fit the node. */
-interface Cause {
-  readonly reason: string;
-  readonly fix?: string;
-}
-
-const CAUSES: Readonly<Record<Exclude<BootGateState, "active"> | "off", Cause>> = {
-  off: { reason: "the boot gate is off", fix: "set agent.bootGate=true" },
-  waiting: { reason: "the boot gate waits for the first policy", fix: "see the agent's log" },
-  unconfirmed: {
-    reason: "the runtime has not used the boot gate",
-    fix: "check agent.cni.configDirectory and start a pod there",
-  },
-  volatile: { reason: "a reboot can erase the boot gate" },
-  "no-shell": { reason: "the boot gate needs /bin/sh" },
-  "no-network": {
-    reason: "the boot gate finds no CNI network",
-    fix: "set agent.cni.configDirectory",
-  },
-  "not-chainable": { reason: "the CNI network takes no further plugin" },
-  "no-plugins": {
-    reason: "the boot gate does not find the network's CNI plugins",
-    fix: "set agent.cni.binDirectory",
-  },
-  unwritable: { reason: "the boot gate cannot be written", fix: "see the agent's log" },
+const OFF: BootGateCause = { reason: "the boot gate is off", fix: "set agent.bootGate=true" };
+const UNKNOWN: BootGateCause = {
+  reason: "the boot gate is not active",
+  fix: "see the agent's log",
 };
 
 type Finding =
   | { readonly kind: "gate" | "plugin" }
-  | { readonly kind: "open"; readonly reason: string; readonly todo: string };
+  | {
+      readonly kind: "open";
+      readonly reason: string;
+      readonly todo: string;
+      readonly isChosen: boolean;
+    };
 
 /** `nodes` has the runtimes. It is empty if the cluster's Nodes cannot be read. */
 export function rebootChecks(
@@ -64,9 +54,9 @@ export function rebootChecks(
   const open = findings.filter((finding) => finding.kind === "open");
   if (open.length > 0) {
     return [...Map.groupBy(open, ({ reason, todo }) => reason + todo).values()].map((group) => {
-      const { reason = "", todo = "" } = group[0] ?? {};
+      const { reason = "", todo = "", isChosen } = group[0] ?? {};
       const found = `open after a reboot of ${listed(group.map(({ id }) => id))}: ${reason}`;
-      return warn(SUBJECT, found, `${todo}; see ${GUIDE}`);
+      return (isChosen ? warn : fail)(SUBJECT, found, `${todo}; see ${GUIDE}`);
     });
   }
   const gated = findings.filter(({ kind }) => kind === "gate").length;
@@ -78,26 +68,33 @@ export function rebootChecks(
   return [ok(SUBJECT, `held ${parts.filter(Boolean).join(", and ")}`)];
 }
 
-function examine({ attributes, labels }: WorkloadRecord, runtime: string): Finding {
+function examine(record: WorkloadRecord, runtime: string): Finding {
+  const { attributes } = record;
   const hasNri = attributes[NODE_ATTRIBUTE.pods] === "nri";
   if (!hasNri && !(NODE_ATTRIBUTE.protectedBoot in attributes)) {
-    const todo =
-      "enable NRI, with at least containerd 2.1 or CRI-O 1.34, and set agent.bootGate=true";
-    return { kind: "open", reason: "without NRI, new pods start open", todo };
+    const todo = "enable NRI, with at least containerd 2.1 or CRI-O 1.34, and set agent.pods=auto";
+    return { kind: "open", reason: "without NRI, new pods start open", todo, isChosen: true };
   }
-  const state = attributes[NODE_ATTRIBUTE.bootGate] ?? "off";
+  const state = attributes[NODE_ATTRIBUTE.bootGate];
   if (state === "active") return { kind: "gate" };
+  const isChosen = state === undefined;
   const mayRequire = hasNri && mayHave(runtime, "requiredPlugin");
-  if (mayRequire && labels[NODE_LABEL_PREFIX + REQUIRED_LABEL] === "true")
-    return { kind: "plugin" };
-  // A node can report any text as its state.
-  const { reason, fix }: Cause = Object.entries(CAUSES).find(([name]) => name === state)?.[1] ?? {
-    reason: "the boot gate is not active",
-    fix: "see the agent's log",
-  };
+  if (requiresNriPlugin(record)) {
+    if (mayRequire) return { kind: "plugin" };
+    const todo = `remove the label ${PLUGIN_REQUIRED_LABEL}, which keeps the boot gate away`;
+    return { kind: "open", reason: "the runtime cannot require the NRI plugin", todo, isChosen };
+  }
+  const { reason, fix } = causeOf(state);
   const gateFix = mayHave(runtime, "gate") ? fix : undefined;
   const fits = [gateFix, mayRequire && REQUIRE_PLUGIN].filter(Boolean).join(", or ");
-  return { kind: "open", reason, todo: fits || describeUpgrade(runtime, fix !== undefined) };
+  const todo = fits || describeUpgrade(runtime, fix !== undefined);
+  return { kind: "open", reason, todo, isChosen };
+}
+
+/** A node can report any text as its state. */
+function causeOf(state: string | undefined): BootGateCause {
+  if (state === undefined) return OFF;
+  return isBootGateState(state) && state !== "active" ? BOOT_GATE_CAUSES[state] : UNKNOWN;
 }
 
 function describeUpgrade(runtime: string, fitsGate: boolean): string {
@@ -105,7 +102,7 @@ function describeUpgrade(runtime: string, fitsGate: boolean): string {
   const first = FIRST_VERSIONS.get(name);
   if (first === undefined) return `enable NRI, then ${REQUIRE_PLUGIN}`;
   return fitsGate
-    ? `upgrade ${name} to ${first.gate}, and set agent.bootGate=true`
+    ? `upgrade ${name} to ${first.gate}`
     : `upgrade ${name} to ${first.requiredPlugin}, then ${REQUIRE_PLUGIN}`;
 }
 

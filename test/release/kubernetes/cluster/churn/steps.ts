@@ -18,9 +18,9 @@ export interface Step {
 export function drawRound(random: SeededRandom, nodes: number, applications: Applications): Step[] {
   const steps = random.shuffled([
     ...Array.from({ length: nodes }, (_, index) => drainStep(`node${index + 1}`)),
-    restartStep("the services", "notin (nats,agent)"),
+    restartStep("the services", "notin (nats,agent,boot-gate)"),
     restartStep("NATS", "in (nats)"),
-    restartStep("the agents", "in (agent)"),
+    restartStep("the agents", "in (agent,boot-gate)"),
     upgradeStep(random.between(1, 999)),
   ]);
   // The first nodes hold the control plane's volumes, so only an added one can be removed.

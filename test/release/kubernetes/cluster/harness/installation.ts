@@ -45,7 +45,6 @@ export function runWithSuiteValues(block: string, ...more: readonly string[]): P
   const profile = process.env.RINGWALL_TEST_PROFILE || "small";
   const values = [
     `profile=${profile}`,
-    "startupTaint=ringwall.io/agent-not-ready",
     // The tests probe ports and then close them.
     "controlPlane.env.RINGWALL_GUARD=off",
     ...(CONTROLS_MACHINES ? [`agent.dns.resolvers={auto,${RESOLVER_SERVICE}}`] : []),
@@ -59,7 +58,8 @@ export function runWithSuiteValues(block: string, ...more: readonly string[]): P
   return run("bash", ["-euo", "pipefail", "-c", script]);
 }
 
-function prepareEnvironment(directory: string): void {
+/** Sets the variables that the harness and the documented commands read. */
+export function prepareEnvironment(directory: string): void {
   const [, repository, tag] = /^(.+):([^:/]+)$/.exec(process.env.RINGWALL_TEST_IMAGE ?? "") ?? [];
   if (tag === undefined) {
     throw new Error("set RINGWALL_TEST_IMAGE to REPOSITORY:TAG of an image of deploy/Dockerfile");

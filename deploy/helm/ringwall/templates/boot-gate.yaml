@@ -1,0 +1,76 @@
+{{- if include "ringwall.hasBootGate" . }}
+{{- $agent := .Values.agent }}
+{{- $config := ($agent.cni).configDirectory | default "/etc/cni/net.d" | clean }}
+{{- $bin := include "ringwall.cniBinDirectory" . }}
+{{- $env := dict
+  "RINGWALL_EXEMPT_NAMESPACES" (include "ringwall.exemptNamespaces" .)
+  "RINGWALL_CNI_CONFIG_DIR" $config
+  "RINGWALL_CNI_BIN_DIR" $bin
+  "RINGWALL_NODE_SHELL" "/node/bin/sh" -}}
+# Installs the CNI plugin that holds pods after a reboot: see docs/kubernetes/nodes.md. It has a pod of
+# its own, so that a node whose CNI directories cannot be mounted still gets its agent.
+apiVersion: apps/v1
+kind: DaemonSet
+metadata:
+  name: boot-gate
+  namespace: {{ quote $.Release.Namespace }}
+spec:
+  selector:
+    matchLabels: { app.kubernetes.io/name: boot-gate }
+  # The plugin works without this pod, and a pod that cannot start must not hold up the others.
+  updateStrategy:
+    rollingUpdate: { maxUnavailable: 100% }
+  template:
+    metadata:
+      labels: { app.kubernetes.io/name: boot-gate }
+      annotations: { ringwall.io/tolerate-missing-nri: "true" }
+    # It has no priority class, so that it displaces no pod from a full node.
+    spec:
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      terminationGracePeriodSeconds: 5
+      {{- include "ringwall.nodePod" . | nindent 6 }}
+      affinity:
+        {{- include "ringwall.nodeAffinity" . | nindent 8 }}
+                  - { key: ringwall.io/nri-required, operator: NotIn, values: ["true"] }
+      containers:
+        - name: boot-gate
+          {{- include "ringwall.image" . | nindent 10 }}
+          args: ["agent", "--boot-gate", "install"]
+          env:
+            - name: RINGWALL_POD_NAMESPACE
+              valueFrom: { fieldRef: { fieldPath: metadata.namespace } }
+            {{- include "ringwall.env" (mergeOverwrite $env (pick $agent.env "RINGWALL_EXEMPT_NAMESPACES" "RINGWALL_LOG_LEVEL")) | trim | nindent 12 }}
+          resources:
+            requests: { cpu: 5m, memory: 48Mi }
+            limits: { memory: 256Mi }
+          securityContext:
+            runAsUser: 0
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            # Some installers give the CNI directories to another user than root.
+            capabilities: { drop: ["ALL"], add: ["DAC_OVERRIDE"] }
+          # The directories have the node's paths, because the plugin's script names them.
+          volumeMounts:
+            - { name: state, mountPath: /var/lib/ringwall }
+            - { name: run, mountPath: /run/ringwall }
+            - { name: cni-config, mountPath: {{ quote $config }} }
+            - { name: cni-bin, mountPath: {{ quote $bin }} }
+            - { name: node-bin, mountPath: /node/bin, readOnly: true }
+            - { name: containerd, mountPath: /run/containerd, readOnly: true, mountPropagation: HostToContainer }
+      volumes:
+        - name: state
+          hostPath: { path: /var/lib/ringwall, type: DirectoryOrCreate }
+        - name: run
+          hostPath: { path: /run/ringwall, type: DirectoryOrCreate }
+        - name: cni-config
+          hostPath: { path: {{ quote $config }}, type: DirectoryOrCreate }
+        - name: cni-bin
+          hostPath: { path: {{ quote $bin }}, type: DirectoryOrCreate }
+        # Shows whether the node has a shell, without which the gate would fail every pod.
+        - name: node-bin
+          hostPath: { path: /bin }
+        # Tells where the runtime looks for plugins. One that it cannot find would fail every pod too.
+        - name: containerd
+          hostPath: { path: /run/containerd, type: DirectoryOrCreate }
+{{- end }}

@@ -1,4 +1,5 @@
 {{- $agent := .Values.agent }}
+{{- include "ringwall.requireNri" . }}
 {{- $usesNri := has $agent.pods (list "auto" "nri") }}
 {{- /* Up to 0.8.0, alwaysAccept had all open ports, and no prefixes. With --reuse-values, there is no fallbackPorts. */}}
 {{- $oldDefault := list "tcp/22" "tcp/10250" "tcp/6443" "tcp/2379" "tcp/2380" }}

@@ -45,7 +45,7 @@ export function guestChecks(
     records.filter(({ guestNetworks }) => guestNetworks.length > 0).map(({ id }) => id),
   );
   const nri = hostsWith("nri");
-  const fallbacks = hostsWith("registry");
+  const withoutNri = hostsWith("registry");
   const lackNetworks = nri.filter(({ workload, facts }) => {
     const { guestNetworks } = readHostFacts(facts);
     return (
@@ -53,8 +53,9 @@ export function guestChecks(
     );
   });
   const checks: Check[] = [];
-  if (fallbacks.length > 0) {
-    checks.push(warn("nodes without NRI", listedIds(fallbacks), `${WITHOUT_NRI}; ${ENABLE_NRI}`));
+  if (withoutNri.length > 0) {
+    const todo = `${WITHOUT_NRI}; ${ENABLE_NRI}; until then, their agents need agent.pods=registry or --pods registry`;
+    checks.push(warn("nodes without NRI", listedIds(withoutNri), todo));
   } else if (nri.length > 0) {
     checks.push(ok("pod addresses", `from NRI on ${count(nri.length, "node")}`));
   }

@@ -59,7 +59,7 @@ const onCluster = (folder, variables = "") => ({
   ),
   cleanup: "bash scripts/kubernetes/cluster.sh down --keep",
   packages: [...NETWORK_TOOLS, "iptables", "jq", "openssl", "procps"],
-  timeoutMinutes: 60,
+  timeoutMinutes: 80,
 });
 
 const KERNEL = {
@@ -341,6 +341,11 @@ export const SUITES = [
         name: "cluster-grow",
         description: "from the small profile to ha, and back",
         ...onCluster("cluster/grow"),
+      },
+      {
+        name: "cluster-upgrade",
+        description: "helm upgrade from the previous release, under steady calls",
+        ...onCluster("cluster/upgrade"),
       },
       {
         name: "cluster-flannel",

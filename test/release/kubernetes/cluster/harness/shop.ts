@@ -12,6 +12,14 @@ export interface Shop {
 
 /** Starts the shop, and sends its first traffic. */
 export async function createShop(): Promise<void> {
+  await startShop();
+  const shop = await readShop();
+  await converge({ pods: Object.values(shop), policies: ["shop.db"] });
+  await assertShopTraffic(shop);
+}
+
+/** Creates the shop's pods and policy. It needs no Ringwall. */
+export async function startShop(): Promise<void> {
   const [first, second] = await twoNodes();
   await apply([
     ...namespace("shop"),
@@ -20,13 +28,11 @@ export async function createShop(): Promise<void> {
       ingress: [{ from: [{ podSelector: { matchLabels: { app: "api" } } }] }],
     }),
   ]);
-  const [web, api, db] = await startPods([
+  await startPods([
     { namespace: "shop", name: "web", node: first },
     { namespace: "shop", name: "api", node: first },
     { namespace: "shop", name: "db", node: second },
   ]);
-  await converge({ pods: [web, api, db], policies: ["shop.db"] });
-  await assertShopTraffic({ web, api, db });
 }
 
 /** Returns the shop's pods with their current addresses. */

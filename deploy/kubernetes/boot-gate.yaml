@@ -64,7 +64,11 @@ spec:
             - { name: cni-config, mountPath: "/etc/cni/net.d" }
             - { name: cni-bin, mountPath: "/opt/cni/bin" }
             - { name: node-bin, mountPath: /node/bin, readOnly: true }
-            - { name: containerd, mountPath: /run/containerd, readOnly: true, mountPropagation: HostToContainer }
+            - name: containerd
+              mountPath: /run/containerd
+              readOnly: true
+              # The directory has the mounts of running containers, which this pod must not keep alive.
+              mountPropagation: HostToContainer
       volumes:
         - name: state
           hostPath: { path: /var/lib/ringwall, type: DirectoryOrCreate }

@@ -57,7 +57,11 @@ spec:
             - { name: cni-config, mountPath: {{ quote $config }} }
             - { name: cni-bin, mountPath: {{ quote $bin }} }
             - { name: node-bin, mountPath: /node/bin, readOnly: true }
-            - { name: containerd, mountPath: /run/containerd, readOnly: true, mountPropagation: HostToContainer }
+            - name: containerd
+              mountPath: /run/containerd
+              readOnly: true
+              # The directory has the mounts of running containers, which this pod must not keep alive.
+              mountPropagation: HostToContainer
       volumes:
         - name: state
           hostPath: { path: /var/lib/ringwall, type: DirectoryOrCreate }

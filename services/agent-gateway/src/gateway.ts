@@ -91,7 +91,7 @@ class Gateway implements ServiceReducer {
     });
     const content = new PolicyCaches(context, logs, {
       changed: (digest) => {
-        sessions.queue.addAll(sessions.reconciler.takeAwaiting(digest));
+        sessions.queue.addAwaiting(digest);
         wideSets.onBody(digest);
       },
       isAwaited: (digest) => sessions.reconciler.awaits(digest) || wideSets.awaits(digest),

@@ -393,7 +393,8 @@ export class AgentProcess {
 
   async #startGuests(options: GuestOptions, exemptions: HostExemptions): Promise<Guests> {
     const { stateDir, nft, logPerSecond } = this.#options.own;
-    const backend = new NftablesGuestBackend({
+    const containers = this.#containers?.followed;
+    const backend: NftablesGuestBackend = new NftablesGuestBackend({
       directory: stateDir,
       nft: [nft],
       logPerSecond,
@@ -407,6 +408,7 @@ export class AgentProcess {
       ownNamespace: this.#options.processEnvironment.RINGWALL_POD_NAMESPACE,
       ownAddresses: createOwnAddressReader(this.#options.own),
       natsPorts: () => this.#nats.traffic.ports,
+      unlisted: (sender) => void containers?.builds.examine(sender, backend.survey),
       warn: (message) => this.#telemetry.log.warn({}, message),
     });
     this.#guestBackend = backend;
@@ -416,7 +418,7 @@ export class AgentProcess {
       log: this.#observers.log,
       backend,
       found,
-      containers: this.#containers?.followed,
+      containers,
       clock: systemClock,
       countDrops: (kind, by) => {
         const labels = { kind: sourceDropKindName(kind) };

@@ -8,7 +8,7 @@ import {
   type PublishedPort,
   PublishedPortSchema,
 } from "@ringwall/wire";
-import type { ContainerDetails } from "./engine-api.ts";
+import type { Attachment, ContainerDetails } from "./engine-api.ts";
 import { identify, isSameName } from "./identity.ts";
 import type { InspectedContainer } from "./inspect.ts";
 import { type EngineNetwork, findNetwork } from "./networks.ts";
@@ -86,10 +86,12 @@ function describe(
 ): Container {
   const { details } = inspected;
   const { Id, State, NetworkSettings } = details;
+  // Docker makes new endpoints for each start, and has them before it knows the time of the start.
   const joins = Object.values(NetworkSettings.Networks ?? {})
-    .map(({ EndpointID, MacAddress }) => `${EndpointID} ${MacAddress}`)
+    .map(({ EndpointID, MacAddress }) => `${EndpointID || State.StartedAt} ${MacAddress}`)
     .sort();
-  const run = createHash("sha256").update([Id, State.StartedAt, ...joins].join("\n"));
+  const starts = joins.length > 0 ? joins : [State.StartedAt];
+  const run = createHash("sha256").update([Id, ...starts].join("\n"));
   const { addresses, unprotected } = readAttachments(details, networks);
   return create(ContainerSchema, {
     title: titleOf(details),
@@ -98,6 +100,7 @@ function describe(
     addresses,
     unprotected,
     publishedPorts: addresses.length === 0 ? [] : readPorts(details, addresses),
+    hasUnknownPorts: inspected.publishes === undefined,
     startedUnixMs: BigInt(Math.max(0, Date.parse(State.StartedAt) || 0)),
   });
 }
@@ -121,13 +124,15 @@ function readAttachments(
   const drivers = new Set<string>();
   for (const [name, attachment] of Object.entries(NetworkSettings.Networks ?? {})) {
     const network = findNetwork(networks, name, attachment);
-    if (network?.bridge !== undefined) {
-      const { IPAddress = "", GlobalIPv6Address = "" } = attachment;
-      addresses.push(...[IPAddress, GlobalIPv6Address].flatMap((ip) => canonicalAddress(ip) ?? []));
-    } else if (name !== "none") drivers.add(network?.driver ?? "unknown");
+    if (network?.bridge !== undefined) addresses.push(...addressesOf(attachment));
+    else if (name !== "none") drivers.add(network?.driver ?? "unknown");
   }
   const unprotected = drivers.size === 0 ? "" : `${[...drivers].sort().join(" and ")} network`;
   return { addresses: addresses.sort(), unprotected };
+}
+
+export function addressesOf({ IPAddress = "", GlobalIPv6Address = "" }: Attachment): string[] {
+  return [IPAddress, GlobalIPv6Address].flatMap((ip) => canonicalAddress(ip) ?? []);
 }
 
 function readPorts({ NetworkSettings }: ContainerDetails, addresses: string[]): PublishedPort[] {

@@ -30,6 +30,8 @@ export interface ContainerSummary {
 
 /** One entry of Podman's `GET /libpod/containers/json`. */
 export interface PodmanSummary {
+  readonly Id: string;
+  readonly State: string;
   readonly Ports?: readonly PodmanPorts[] | null;
 }
 
@@ -70,6 +72,8 @@ export interface ContainerDetails {
   readonly HostConfig: {
     readonly NetworkMode?: string;
     readonly VolumesFrom?: readonly string[] | null;
+    readonly PortBindings?: Readonly<Record<string, unknown>> | null;
+    readonly PublishAllPorts?: boolean;
   };
   readonly NetworkSettings: {
     readonly Networks?: Readonly<Record<string, Attachment>> | null;
@@ -92,6 +96,19 @@ export interface DockerNetwork {
   readonly IPAM?: { readonly Config?: readonly { readonly Subnet?: string }[] | null };
   readonly Options?: Labels | null;
   readonly Labels?: Labels | null;
+}
+
+/** The answer to Docker's `GET /networks/ID`. */
+export interface DockerEndpoints {
+  readonly Name: string;
+  /** By the id of the container or the build's step, or else by `ep-` and the endpoint's id. */
+  readonly Containers?: Readonly<Record<string, DockerEndpoint>> | null;
+}
+
+/** Its addresses have a prefix length. */
+interface DockerEndpoint extends Pick<Attachment, "EndpointID" | "MacAddress"> {
+  readonly IPv4Address?: string;
+  readonly IPv6Address?: string;
 }
 
 /** One entry of Podman's `GET /libpod/networks/json`. Its Docker API does not name the bridge. */

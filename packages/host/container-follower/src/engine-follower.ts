@@ -73,6 +73,12 @@ export class EngineFollower {
     return this.#lister?.listing() ?? { containers: [], ended: [], networks: [] };
   }
 
+  /** Asks the engine what is on the networks that builds can use. It names none if it does not answer. */
+  async census(): Promise<Omit<Listing, "ended">> {
+    const lister = this.state.is === "current" ? this.#lister : undefined;
+    return (await lister?.census().catch(() => undefined)) ?? { containers: [], networks: [] };
+  }
+
   /** Surveys the engine without an event, which finds lost events and an engine that hangs. */
   verify(): void {
     this.#wake.resolve();

@@ -1,10 +1,12 @@
 /** Merges the lists of all engines, and keeps the result in a file for the agent. */
 import { mkdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import type { Server } from "node:net";
 import { dirname } from "node:path";
 import { create, toJsonString } from "@bufbuild/protobuf";
 import { messageOf } from "@ringwall/basics";
 import { type ContainerList, ContainerListSchema } from "@ringwall/wire";
-import { CONTAINER_LIST_INTERVAL_MS } from "@ringwall/wire/node";
+import { CONTAINER_LIST_INTERVAL_MS, censusSocketOf } from "@ringwall/wire/node";
+import { serveCensus } from "./census-server.ts";
 import { EngineFollower, SLOW } from "./engine-follower.ts";
 import { ImageMemory } from "./image-memory.ts";
 import { findContainerProcesses } from "./processes.ts";
@@ -29,6 +31,7 @@ export async function follow(
   const done = new AbortController();
   let written = "";
   let logged: string | undefined;
+  let server: Server | undefined;
 
   const publish = (): void => {
     if (done.signal.aborted || engines.some(({ state }) => state.is === "listing")) return;
@@ -42,6 +45,12 @@ export async function follow(
       return;
     }
     written = text;
+    server ??= serveCensus(
+      censusSocketOf(listPath),
+      () => takeCensus(engines),
+      (error) =>
+        log(`image builds beside enforced containers have no network: ${messageOf(error)}`),
+    );
     const followed = engines.filter(({ state }) => state.is === "current");
     const summary = list.problem || `following ${followed.map(({ socket }) => socket).join(", ")}`;
     if (summary !== logged) log(summary);
@@ -70,9 +79,18 @@ export async function follow(
   } finally {
     clearInterval(refresh);
     done.abort();
+    server?.close();
     await Promise.allSettled(runs);
     if (logged !== undefined) rmSync(listPath, { force: true });
   }
+}
+
+async function takeCensus(engines: readonly EngineFollower[]): Promise<ContainerList> {
+  const parts = await Promise.all(engines.map((engine) => engine.census()));
+  return create(ContainerListSchema, {
+    containers: parts.flatMap(({ containers }) => containers),
+    networks: parts.flatMap(({ networks }) => networks),
+  });
 }
 
 function mergeLists(

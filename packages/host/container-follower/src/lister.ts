@@ -1,5 +1,6 @@
-import type { Container, ContainerNetwork } from "@ringwall/wire";
-import { describeContainers } from "./containers.ts";
+import { create } from "@bufbuild/protobuf";
+import { type Container, type ContainerNetwork, ContainerSchema } from "@ringwall/wire";
+import { addressesOf, describeContainers } from "./containers.ts";
 import type { ContainerSummary, EngineEvent } from "./engine-api.ts";
 import { identify, possibleProjects } from "./identity.ts";
 import { ALIVE, type InspectedContainer, type Inspector } from "./inspect.ts";
@@ -48,6 +49,8 @@ export class Lister {
   /** The containers that have just ended, as they were last seen, oldest first. */
   #ended: readonly InspectedContainer[] = [];
   readonly #inspections = new Map<string, Inspection>();
+  /** The containers that have joined a network, and whose start no inspection has shown yet. */
+  readonly #starts = new Map<string, symbol>();
   readonly #queue: (() => void)[] = [];
   #active = 0;
   #networks: readonly EngineNetwork[] = [];
@@ -90,7 +93,20 @@ export class Lister {
       if (earlier !== undefined) earlier.loss = "ended";
       this.#end(id, Action.startsWith("di"));
     }
+    if (Action === "disconnect" || ENDING.test(Action)) this.#starts.delete(id);
     this.#inspect(id);
+    if (Action === "connect" && Actor?.ID) this.#listener.began(this.#listEarly(id, Actor.ID));
+  }
+
+  /** See `censusSocketOf`. */
+  async census(): Promise<Omit<Listing, "ended">> {
+    const { networks = [], endpoints = [] } = (await this.#inspector.census()) ?? {};
+    return {
+      networks: networks.flatMap(({ bridge }) => bridge ?? []),
+      containers: endpoints.map(({ id, attachment }) =>
+        create(ContainerSchema, { run: id, addresses: addressesOf(attachment) }),
+      ),
+    };
   }
 
   /** Compares all containers with the engine's summaries, and inspects those that differ. */
@@ -111,6 +127,32 @@ export class Lister {
     // A summary may be older than an inspection, so it never overrules one.
     for (const id of missing) if (this.#containers.has(id)) inspections.push(this.#inspect(id));
     await Promise.all([this.#listNetworks(), ...inspections.map(({ done }) => done)]);
+  }
+
+  /**
+   * Lists a container as soon as Docker has given it an address. Its inspection waits for the whole start, and a
+   * short job may have ended by then. A server stays unlisted, so that it gets no calls before it runs.
+   */
+  async #listEarly(id: string, networkId: string): Promise<void> {
+    const before = this.#containers.get(id);
+    if (before?.publishes || (before && isAlive(before) && !this.#starts.has(id))) return;
+    const start = this.#starts.get(id) ?? Symbol();
+    this.#starts.set(id, start);
+    const endpoint = (await this.#inspector.endpoints(networkId)).find((each) => each.id === id);
+    const found = endpoint && (this.#containers.get(id) ?? (await this.#inspector.summarized(id)));
+    if (endpoint === undefined || found === undefined || this.#starts.get(id) !== start) return;
+    const known = this.#containers.get(id) ?? found;
+    const isNetworkKnown = this.#networks.some((each) => each.id === networkId);
+    const { services, claims } = identify(known, []);
+    if (!isNetworkKnown || known.publishes || services.length + claims.length > 0) return;
+    const joined = isAlive(known) ? known.details.NetworkSettings.Networks : {};
+    const details = {
+      ...known.details,
+      State: { Status: "running", StartedAt: new Date().toISOString() },
+      NetworkSettings: { Networks: { ...joined, [endpoint.network]: endpoint.attachment } },
+    };
+    this.#containers.set(id, { ...known, details });
+    this.#listener.changed();
   }
 
   #inspect(id: string): Inspection {
@@ -145,7 +187,13 @@ export class Lister {
   }
 
   /** An answer that a loss has overtaken is history, because its addresses may have changed hands. */
-  #apply(id: string, found: InspectedContainer | undefined, { loss }: Inspection): void {
+  #apply(id: string, found: InspectedContainer | undefined, inspection: Inspection): void {
+    const { loss, isRepeated } = inspection;
+    // Such an answer may be from before the start.
+    const isEarly = isRepeated && found !== undefined && !isAlive(found) && this.#starts.has(id);
+    const known = this.#containers.get(id);
+    if (isEarly && known !== undefined && isAlive(known)) return;
+    if (!isEarly) this.#starts.delete(id);
     if (found === undefined || !isAlive(found)) {
       this.#end(id, false);
       if (found === undefined) this.#containers.delete(id);

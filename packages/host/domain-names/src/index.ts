@@ -1,3 +1,4 @@
+export { readAddress, readPacket } from "./answers/ip-packet.ts";
 export type {
   LearnedAddress,
   NameCounts,

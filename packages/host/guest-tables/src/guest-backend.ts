@@ -17,6 +17,12 @@ export interface GuestBinding {
   readonly run?: string;
 }
 
+/**
+ * What applies to a guest of the guests file. One that is `waiting` is closed without a policy. One that is `arriving`
+ * is enforced on another host, and may still run there, so it is closed only on this host's own links.
+ */
+export type VmState = "open" | "enforced" | "waiting" | "arriving";
+
 /** Everything that decides the rules for a host's guests. */
 export interface GuestTable {
   /** By canonical address, without a prefix length. */
@@ -27,8 +33,12 @@ export interface GuestTable {
   readonly networks: readonly string[];
   /** If true, an address in `networks` without a binding is closed in both directions. */
   readonly closesUnbound: boolean;
+  /** All guests of the guests file, also those without an address. Absent while no such file is known. */
+  readonly vms?: ReadonlyMap<string, VmState>;
   /** Absent unless the agent follows a container engine. */
   readonly engine?: EngineLayout;
+  /** The containers' addresses that the control plane does not have yet. They change no rule. Default: none. */
+  readonly unregistered?: ReadonlySet<string>;
 }
 
 /** What a guest table needs to know of the host's container engines. */
@@ -40,6 +50,10 @@ export interface EngineLayout {
   readonly closedBridges: readonly string[];
   /** Addresses that a guest has given up, but that its peers' rules may still allow. Default: none. */
   readonly givenUp?: readonly string[];
+  /** The addresses of starting containers whose published ports are not known yet. Default: none. */
+  readonly withUnknownPorts?: readonly string[];
+  /** The only bridge port that may use the address of a build's step, by that address. Default: none. */
+  readonly buildPorts?: ReadonlyMap<string, number>;
   /** If true, an engine's bridge that `networks` lacks is closed, because it may hold any container. */
   readonly closesNewBridges: boolean;
   /** Set while the list may be out of date, so that a port's container may be gone. */

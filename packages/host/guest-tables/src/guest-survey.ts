@@ -14,6 +14,14 @@ export interface GuestSurvey {
   findForeignNetworks(networks: readonly string[]): Promise<readonly string[]>;
   /** Returns what the source checks have dropped lately. It must not overlap an install. */
   findDrops(): Promise<readonly SourceDrops[]>;
+  /** True while the link with this index exists. */
+  hasPort(port: number): Promise<boolean>;
+  /** True if `port` is on the bridge, and each of these containers, given by its addresses, is bound to another. */
+  isPortOfNone(
+    port: number,
+    bridge: string,
+    containers: readonly (readonly string[])[],
+  ): Promise<boolean>;
   /** Why some calls of guests to themselves fail, as of `findGaps`. */
   readonly hairpinProblem: string | undefined;
   /** The bridges with bound ports that still learn MAC addresses from link-local frames. */

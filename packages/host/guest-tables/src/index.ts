@@ -1,4 +1,5 @@
 export { bootTableOf } from "./boot/boot-table.ts";
+export type { Sender } from "./first-packets/first-packets.ts";
 export { type AddressGaps, toGuestGaps } from "./gaps/address-gap.ts";
 export type { Locality } from "./gaps/local-addresses.ts";
 export {
@@ -8,6 +9,7 @@ export {
   type GuestBinding,
   type GuestTable,
   holderOf,
+  type VmState,
 } from "./guest-backend.ts";
 export {
   type BodyWithSets,

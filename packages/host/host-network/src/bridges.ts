@@ -73,7 +73,8 @@ function roleByPorts(ports: readonly Port[]): BridgeRole {
   return ports.every(isContainer) ? "containers" : "private";
 }
 
-function leadsElsewhere({ name, kind, hasLocalPeer, bridge }: Port): boolean {
+/** True for a bridge port behind which other machines or another bridge are. */
+export function leadsElsewhere({ name, kind, hasLocalPeer, bridge }: Port): boolean {
   // Docker has both ends of a container's veth here while that starts or stops, but without a carrier.
   if (kind === "veth")
     return (hasLocalPeer === true && bridge !== undefined) || NIC_NAME.test(name);

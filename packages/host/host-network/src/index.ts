@@ -6,6 +6,7 @@ export {
   ENGINE_BRIDGE,
   hostOnlyBridges,
   isPrivate,
+  leadsElsewhere,
   roleByName,
 } from "./bridges.ts";
 export { forgetListings, listCached } from "./events/listing-cache.ts";
@@ -44,5 +45,6 @@ export {
   readRoutableAddresses,
 } from "./own-addresses.ts";
 export { RouteTable } from "./routes.ts";
+export type { ForwardingEntry } from "./rtnetlink/neighbour-messages.ts";
 export type { Route } from "./rtnetlink/route-messages.ts";
 export type { HostSurvey, OpenTunnel, SideRoute } from "./survey.ts";

@@ -21,7 +21,14 @@ export { PolicyDriver } from "./backend/policy-driver.ts";
 export { SocketMover } from "./backend/socket-mover.ts";
 export { findUnreachableEndpoint } from "./backend/unreachable-endpoints.ts";
 export { ConnectionEnder } from "./connections/connection-ender.ts";
-export type { Check, ConnectionRules, Filter } from "./connections/connection-rules.ts";
+export type {
+  Check,
+  Checker,
+  ConnectionRules,
+  Filter,
+  TrackedConnection,
+} from "./connections/connection-rules.ts";
+export { judge } from "./connections/judge.ts";
 export { narrows, releases } from "./connections/narrowing.ts";
 export { EngineSurvey } from "./direct/engine-survey.ts";
 export {

@@ -1,7 +1,7 @@
 export * from "./conntrack/index.ts";
 export type { DriftFindings } from "./driver/drift-check.ts";
 export { FlushGuard, isGuardHeld } from "./driver/flush-guard.ts";
-export type { NftLister } from "./driver/nftables-lister.ts";
+export { NftLister } from "./driver/nftables-lister.ts";
 export type { NftResponse } from "./driver/nftables-session.ts";
 export * from "./driver/refusal-classifier.ts";
 export { type NftRun, runNft } from "./driver/run-nft.ts";

@@ -30,3 +30,11 @@ export function containerGuestId(
   const readable = id.toLowerCase().replace(/[^a-z0-9_-]/g, "-");
   return `${readable.slice(0, ID_MAX - DIGEST_DIGITS - 2)}__${digest.slice(0, DIGEST_DIGITS)}`;
 }
+
+/**
+ * Returns the socket at which the follower answers with a new census: a `ContainerList` with the networks that
+ * builds can use, and the addresses of everything on them that is no build.
+ */
+export function censusSocketOf(listPath: string): string {
+  return `${listPath}.sock`;
+}

@@ -2,6 +2,7 @@ export {
   CONTAINER_GUESTS_PER_HOST,
   CONTAINER_LIST_INTERVAL_MS,
   CONTAINER_LIST_PATH,
+  censusSocketOf,
   containerGuestId,
 } from "./containers.ts";
 export { type CredentialsFile, parseCredentialsFile } from "./credentials-file.ts";

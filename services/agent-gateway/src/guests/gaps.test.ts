@@ -138,7 +138,7 @@ describe("a guest that another host lists", () => {
     expect(scene.bench.status("vm").guestGaps).toEqual([]);
   });
 
-  it("is closed there only while it is enforced and its own host has dropped it", () => {
+  it("is closed there as soon as it is listed, and only while it is enforced", () => {
     const scene = gateway("gw1", OTHER);
     scene.render({ ...A, mode: EnforcementMode.ENFORCED }, ["vm"]);
     const beat = () => {
@@ -148,9 +148,8 @@ describe("a guest that another host lists", () => {
       return scene.push(OTHER);
     };
     list(scene, OTHER, ADDRESS);
-    expect(beat().closeForeign).toEqual([]);
-    scene.admit("vm");
-    expect(beat()).toMatchObject({ closeForeign: ["vm"], heads: [] });
+    scene.settle(OTHER);
+    expect(scene.push(OTHER)).toMatchObject({ closeForeign: ["vm"], heads: [] });
     scene.render({ ...A, mode: EnforcementMode.VISIBILITY }, ["vm"]);
     expect(beat().openForeign).toEqual(["vm"]);
   });

@@ -43,10 +43,19 @@ export class GuestPusher {
   readonly #deps: GuestPusherDeps;
   /** Separate from the sender of snapshots, so that no host's own policy waits behind guests. */
   readonly #transfers: ChunkedSender;
+  /** The hosts that list a foreign guest whose body is being loaded. */
+  readonly #awaitingBodies = new Set<HostedGuests>();
 
   constructor(deps: GuestPusherDeps) {
     this.#deps = deps;
     this.#transfers = new ChunkedSender(deps.context, deps.downs);
+  }
+
+  /** Removes and returns the hosts that must be served again, now that a body has been loaded. */
+  takeAwaitingBodies(): readonly HostedGuests[] {
+    const hosts = [...this.#awaitingBodies];
+    this.#awaitingBodies.clear();
+    return hosts;
   }
 
   /** Evaluates a host's dirty guests, and sends the next push if it is due. */
@@ -174,7 +183,9 @@ export class GuestPusher {
     const { context, logs, content, traces, handover } = this.#deps;
     const networks = logs.registry.guests.networksOf(hosted.link.agent.workload);
     const hasNewNetworks = networks !== hosted.networks;
-    const closing = takeForeignClosing(hosted, logs, content.bodies);
+    const closing = takeForeignClosing(hosted, logs, content.bodies, () =>
+      this.#awaitingBodies.add(hosted),
+    );
     const foreign = closing.closeForeign.length + closing.openForeign.length;
     const fleetAddresses = hosted.wantsAddresses
       ? logs.addresses.changeSince(hosted.addresses)

@@ -127,6 +127,11 @@ export function createSessions(
       for (const member of members) reevaluate(member);
     },
     addGuestsOf: (hosted: HostedGuests): void => hostQueue.add(hosted),
+    /** Adds all that has waited for this body. */
+    addAwaiting(digest: string): void {
+      queue.addAll(reconciler.takeAwaiting(digest));
+      for (const hosted of pusher.takeAwaitingBodies()) hostQueue.add(hosted);
+    },
     work(): void {
       sessionQueue.work();
       hostQueue.work();

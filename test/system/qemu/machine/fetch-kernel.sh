@@ -20,7 +20,8 @@ cp "$work/deb/boot/vmlinuz-$release" "$work/kept/vmlinuz"
 cd "$(find "$work/deb" -type d -path "*/lib/modules/$release")"
 shopt -s nullglob
 cp -r --parents modules.* kernel/net/{netfilter,ipv4,ipv6,bridge,llc,802} kernel/{lib,crypto}/*crc32* \
-  kernel/drivers/net/{veth,dummy,vxlan}* "$modules"
+  kernel/drivers/net/{veth,dummy,vxlan,virtio_net,net_failover}* kernel/net/core/failover* \
+  kernel/drivers/virtio/virtio* "$modules"
 # Emulation is slow, so the modules are decompressed here.
 find "$modules" -name '*.xz' -exec xz -d {} +
 depmod -b "$work/kept/root" "$release"

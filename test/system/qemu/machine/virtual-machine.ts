@@ -1,5 +1,6 @@
-/** A Debian kernel in qemu, with software emulation and no network device. */
+/** A Debian kernel in qemu, with software emulation. */
 import { type ChildProcessWithoutNullStreams, execFile, spawn } from "node:child_process";
+import { hash } from "node:crypto";
 import { existsSync } from "node:fs";
 import { mkdtemp, readFile, rm } from "node:fs/promises";
 import { connect, type Socket } from "node:net";
@@ -32,9 +33,24 @@ export function fetchNft(release: string): Promise<string> {
   return fetchOnce("fetch-nft.sh", release, join(KERNELS, `nft-${release}`));
 }
 
-async function fetchOnce(script: string, release: string, folder: string): Promise<string> {
+/** Fetches again when the script changes. */
+async function fetchOnce(script: string, release: string, name: string): Promise<string> {
+  const version = hash("sha256", await readFile(join(import.meta.dirname, script))).slice(0, 8);
+  const folder = `${name}-${version}`;
   if (!existsSync(folder)) await runScript(script, release, folder);
   return folder;
+}
+
+async function prepare(release: string, payload?: string) {
+  const kernel = await fetchOnce("fetch-kernel.sh", release, join(KERNELS, release));
+  const directory = await mkdtemp(join(tmpdir(), "ringwall-qemu-"));
+  await runScript(
+    "build-initramfs.sh",
+    kernel,
+    directory,
+    ...(payload ? [payload, process.execPath] : []),
+  );
+  return { kernel, directory };
 }
 
 /** Bundles a program for a machine's payload. The native modules that it needs go beside it. */
@@ -63,9 +79,19 @@ export class VirtualMachine implements AsyncDisposable {
   /** Settles when the machine is ready for the next script. */
   #idle: Promise<unknown>;
 
-  private constructor(kernel: string, directory: string, extraArgs: readonly string[]) {
+  private constructor(
+    kernel: string,
+    directory: string,
+    extraArgs: readonly string[],
+    netns?: string,
+  ) {
     this.#directory = directory;
-    this.#qemu = spawn("qemu-system-x86_64", [
+    const [command = "", ...args] = [
+      ...(netns ? ["ip", "netns", "exec", netns] : []),
+      "qemu-system-x86_64",
+    ];
+    this.#qemu = spawn(command, [
+      ...args,
       ...["-accel", "tcg", "-m", "1536", "-nodefaults", "-nic", "none", "-display", "none"],
       ...extraArgs,
       ...["-kernel", join(kernel, "vmlinuz"), "-initrd", join(directory, "initramfs")],
@@ -92,15 +118,21 @@ export class VirtualMachine implements AsyncDisposable {
    * `payload`, the machine also has Node, and that folder as /payload.
    */
   static async boot(release: string, payload?: string): Promise<VirtualMachine> {
-    const kernel = await fetchOnce("fetch-kernel.sh", release, join(KERNELS, release));
-    const directory = await mkdtemp(join(tmpdir(), "ringwall-qemu-"));
-    await runScript(
-      "build-initramfs.sh",
-      kernel,
-      directory,
-      ...(payload ? [payload, process.execPath] : []),
-    );
+    const { kernel, directory } = await prepare(release, payload);
     return new VirtualMachine(kernel, directory, payload ? INSTRUCTION_CLOCK : []);
+  }
+
+  /** Like `boot`, with a network device on an existing tap device. Its driver is `virtio_net`. */
+  static async bootOnTap(
+    release: string,
+    { netns, tap, mac }: Readonly<Record<"netns" | "tap" | "mac", string>>,
+  ): Promise<VirtualMachine> {
+    const { kernel, directory } = await prepare(release);
+    const nic = [
+      ...["-netdev", `tap,id=lan,ifname=${tap},script=no,downscript=no`],
+      ...["-device", `virtio-net-pci,netdev=lan,mac=${mac},romfile=`],
+    ];
+    return new VirtualMachine(kernel, directory, nic, netns);
   }
 
   /** Runs shell commands as root, and returns their output. Rejects at the first that fails. */

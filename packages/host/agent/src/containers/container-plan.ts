@@ -51,6 +51,8 @@ export interface ContainerInputs {
   readonly natsNetworks?: readonly string[] | undefined;
   /** The runs that the registry has had, which need no report once they end. Default: none. */
   readonly reportedRuns?: ReadonlySet<string>;
+  /** The port of each build's step in `list`, by its address. Default: none. */
+  readonly buildPorts?: ReadonlyMap<string, number>;
   /** The guest of the guests file that has each address. */
   readonly listed: ReadonlyMap<string, string>;
   /** The networks in which the operator wants unknown addresses closed. */
@@ -164,6 +166,10 @@ export function planContainers(inputs: ContainerInputs): ContainerPlan {
   // A late list still has every start, because each container is inspected by itself.
   const isBlind = closes && problem !== "" && !(list.isLate && problem === problemOf(list));
   const closed = isBlind ? blindNetworks(list, enforced, inputs.natsNetworks ?? []) : enforced;
+  const withUnknownPorts = list.containers.flatMap(({ name, hasUnknownPorts, addresses }) =>
+    hasUnknownPorts && name && projects.has(name.project) ? addresses : [],
+  );
+  const { buildPorts } = inputs;
   return {
     projects,
     guests,
@@ -186,6 +192,8 @@ export function planContainers(inputs: ContainerInputs): ContainerPlan {
       networks: list.networks,
       closedBridges: closed.map(({ bridge }) => bridge),
       closesNewBridges: closes,
+      ...(withUnknownPorts.length > 0 && { withUnknownPorts }),
+      ...(buildPorts?.size && { buildPorts }),
       ...(problem !== "" && { isOutdated: true }),
     },
     gaps,

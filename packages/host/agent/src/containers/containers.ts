@@ -11,6 +11,7 @@ import {
   type LocalGuest,
 } from "../guests/bindings.ts";
 import type { AgentLog } from "../runtime/agent-log.ts";
+import { Builds } from "./builds.ts";
 import { enforcedNetworks, findNatsNetworks } from "./closed-networks.ts";
 import { coveredGuests } from "./container-gaps.ts";
 import { problemOf } from "./container-list.ts";
@@ -43,6 +44,7 @@ export interface ContainersDeps {
  * the last one counts, and `problem` says so. Nothing is stored until a project is admitted.
  */
 export class Containers {
+  readonly builds: Builds;
   readonly #deps: ContainersDeps;
   readonly #file: ContainerMemoryFile;
   readonly #saves = new Semaphore(1);
@@ -61,6 +63,7 @@ export class Containers {
   private constructor(deps: ContainersDeps) {
     this.#deps = deps;
     this.#file = new ContainerMemoryFile(deps.stateDir);
+    this.builds = new Builds(deps.path, () => this.#notify());
   }
 
   /** Reads the stored state and the list, and follows the list from now on. Never rejects. */
@@ -167,7 +170,8 @@ export class Containers {
       routedPool: this.#deps.routedPool,
       reportedRuns: this.#reportedRuns,
     };
-    return planContainers({ ...this.#memory, ...settings, host, problem });
+    const withBuilds = this.builds.addTo(this.list);
+    return planContainers({ ...this.#memory, ...withBuilds, ...settings, host, problem });
   }
 
   /** Deletes the stored state of a host that admits no project. */
@@ -200,6 +204,7 @@ export class Containers {
         this.#unconfirmed = undefined;
         this.#problem = problemOf(list);
         this.#update({ list });
+        void this.builds.prune();
       },
       failed: (problem) => {
         this.#problem = problem;
@@ -235,9 +240,13 @@ export class Containers {
     const natsNetworks =
       findNatsNetworks(next.list, this.#deps.natsPorts?.() ?? []) ?? next.natsNetworks;
     this.#memory = { ...next, known, natsNetworks };
-    for (const changed of this.#listeners) changed();
+    this.#notify();
     this.#isStored ||= next.projects.size > 0;
     if (next.projects.size > 0 || change.projects) void this.#saves.run(() => this.#save());
+  }
+
+  #notify(): void {
+    for (const changed of this.#listeners) changed();
   }
 
   /** The next list repeats a failed save. An outdated file opens nothing, because of `confirmWith`. */

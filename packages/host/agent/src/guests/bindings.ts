@@ -8,6 +8,7 @@ import {
   type GuestTable,
   holderOf,
   isClosed,
+  type VmState,
 } from "@ringwall/guest-tables";
 import type { AdmittedProjects } from "@ringwall/rendered";
 import {
@@ -85,6 +86,8 @@ export interface BindingInputs {
   readonly restored: Pick<WeakSet<Guest>, "has">;
   /** Addresses in the found table, with their holders, whose policies were lost. Default: none. */
   readonly lost?: ReadonlyMap<string, string>;
+  /** True if `running` has the guests of a guests file. */
+  readonly hasVms?: boolean;
   /** Present while the host admits containers. Their guests are among `running`. */
   readonly containers?: ContainerPlan | undefined;
 }
@@ -165,6 +168,15 @@ export function bindGuests(inputs: BindingInputs): Bindings {
     }
   }
   for (const [address, binding] of containers?.fixed ?? []) bindings.set(address, binding);
+  const stateOf = (guest: LocalGuest): VmState => {
+    const rules = rulesOf(guest);
+    if (typeof rules !== "string") return isEnforced(rules) ? "enforced" : "open";
+    if (rules === "open") return rules;
+    const isForeign = !bodies.has(guest.key) && list.closedForeign?.has(guest.workload);
+    return isForeign ? "arriving" : "waiting";
+  };
+  const inFile = inputs.hasVms ? running.filter(({ container }) => !container) : undefined;
+  const vms = inFile && new Map(inFile.map((guest) => [guest.workload, stateOf(guest)]));
   const engine = containers && withFormerHolders(containers, list, bindings);
   const lost = stillLost(inputs);
   // A local source names every running guest, so `closesUnbound` covers those without a policy.
@@ -202,7 +214,8 @@ export function bindGuests(inputs: BindingInputs): Bindings {
       bodies: loaded.filter(({ digest }) => !refused.has(digest)),
       networks,
       closesUnbound,
-      ...(engine && { engine }),
+      ...(vms && { vms }),
+      ...(engine && { engine, unregistered: findUnregistered(containers, list) }),
     },
     bodies,
     unbound,
@@ -239,6 +252,14 @@ function withFormerHolders(
   const isShared = prefixMatcher(shared.flatMap(({ subnets }) => subnets));
   const givenUp = [...all].filter((address) => !bindings.has(address) && isShared(address)).sort();
   return givenUp.length === 0 ? engine : { ...engine, givenUp };
+}
+
+function findUnregistered({ guests }: ContainerPlan, list: GuestList): Set<string> {
+  const unregistered = guests.flatMap(({ workload, addresses }) => {
+    const registered = list.guests.get(workload)?.addresses.map(canonicalAddress) ?? [];
+    return addresses.filter((address) => !registered.includes(address));
+  });
+  return new Set(unregistered);
 }
 
 /** Returns the distinct bodies of the listed guests and of the running ones. */

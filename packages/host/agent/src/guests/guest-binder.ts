@@ -65,7 +65,7 @@ export class GuestBinder {
   }
 
   bind(list: GuestList, source: GuestSource): SourcedBindings {
-    const { networks = [], alwaysCloses = false, found } = this.#options;
+    const { networks = [], alwaysCloses = false, found, kind } = this.#options;
     const local = source.kind === "local" ? source : undefined;
     const containers = local?.containers;
     const running = local && [...(local.guests?.values() ?? containers?.guests ?? [])];
@@ -79,6 +79,7 @@ export class GuestBinder {
       },
       running,
       containers,
+      hasVms: kind === "vms" && local?.guests !== undefined,
       previous: this.#installed?.source.kind === "local" ? this.#installed.bodies : new Map(),
       refused: new Set(this.#refused),
       networks,

@@ -96,7 +96,7 @@ export class GuestInstaller implements GuestsView {
   #hasInstalled = false;
   /** The guests that were last both installed and stored by this process. */
   #settled = NO_GUESTS;
-  #closedForeign: ReadonlySet<string> = new Set();
+  #closedForeign: ReadonlySet<string>;
   #fleet: FleetAddresses | undefined;
   #isRestored = true;
   #isLost: boolean;
@@ -106,6 +106,7 @@ export class GuestInstaller implements GuestsView {
     this.#latest = stored.latest;
     this.#installed = stored.saved;
     this.#isLost = stored.isLost;
+    this.#closedForeign = stored.latest.closedForeign ?? new Set();
   }
 
   get latest(): GuestState {
@@ -198,7 +199,10 @@ export class GuestInstaller implements GuestsView {
       if (guests.get(workload)?.body.digest === digest) this.refusals.delete(workload);
     }
     // Storing an empty list would hide the loss from the next process.
-    return this.#isLost ? this.#finish(undefined) : { kind: "save-guests", state: this.#latest };
+    if (this.#isLost) return this.#finish(undefined);
+    const closedForeign = this.#closedForeign;
+    const state = closedForeign.size === 0 ? this.#latest : { ...this.#latest, closedForeign };
+    return { kind: "save-guests", state };
   }
 
   onSaved(error: string | undefined): InstallerStep {

@@ -20,6 +20,8 @@ export interface GuestRecord extends Guest, PolicyPosition {
 export interface GuestState {
   readonly guests: ReadonlyMap<string, GuestRecord>;
   readonly networks: readonly string[];
+  /** See `GuestList.closedForeign`. Only the state that is saved or loaded has it, and only if there are any. */
+  readonly closedForeign?: ReadonlySet<string>;
 }
 
 export const NO_GUESTS: GuestState = { guests: new Map(), networks: [] };

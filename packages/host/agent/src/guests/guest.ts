@@ -38,7 +38,7 @@ export interface GuestList {
   readonly isLost?: boolean;
   /** The enforced guests that have a stand-in, because the store has lost their policies. */
   readonly lost?: readonly string[];
-  /** Enforced guests of other hosts, which are closed here while they have no policy. */
+  /** Enforced guests of other hosts, which are closed on this host's links while they have no policy. */
   readonly closedForeign?: ReadonlySet<string>;
   /** The addresses of the other workloads. Undefined until a gateway has sent them. */
   readonly fleet?: FleetAddresses | undefined;

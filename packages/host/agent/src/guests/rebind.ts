@@ -34,6 +34,7 @@ function hasSameSetting(before: DerivedBindings, now: BindingInputs): boolean {
       ? was.running === undefined
       : isSameList(was.running, now.running) && now.previous === before.bodies) &&
     was.found === now.found &&
+    was.hasVms === now.hasVms &&
     was.containers === now.containers &&
     was.restored === now.restored &&
     was.alwaysCloses === now.alwaysCloses &&

@@ -1,6 +1,7 @@
+import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { AgentError, messageOf } from "@ringwall/basics";
-import { unwritableError } from "@ringwall/files";
+import { DerivedFile, unwritableError } from "@ringwall/files";
 import { type GuestRecord, type GuestState, NO_GUESTS } from "../guests/guest-record.ts";
 import { describeLostPolicies } from "../guests/lost-policies.ts";
 import { staleGuestReason } from "../policy-position.ts";
@@ -10,6 +11,8 @@ import { findLostGuests, GuestWatermark, reaches } from "./guest-watermark.ts";
 
 const SUBDIRECTORY = "guests";
 const WATERMARK = "guests.watermark";
+/** `GuestState.closedForeign`, with one id on each line. */
+const FOREIGN = "guests.foreign";
 
 /**
  * Stores the guests of the host `workload` in the subdirectory `guests` of its state directory,
@@ -22,12 +25,15 @@ export class GuestFileStore implements GuestStore {
   readonly #disk: GuestDirectory;
   readonly #watermark: GuestWatermark;
   readonly #spare: GuestDirectory | undefined;
+  readonly #foreign: DerivedFile;
+  #hasForeign = false;
   #isSpareUsed = false;
 
   constructor(workload: string, directory: string, spare?: string) {
     this.#directory = directory;
     this.#disk = new GuestDirectory(workload, join(directory, SUBDIRECTORY));
     this.#watermark = new GuestWatermark(workload, join(directory, WATERMARK));
+    this.#foreign = new DerivedFile(join(directory, FOREIGN));
     this.#spare =
       spare === undefined ? undefined : new GuestDirectory(workload, join(spare, SUBDIRECTORY));
   }
@@ -62,7 +68,15 @@ export class GuestFileStore implements GuestStore {
       const floor = watermark.get(workload);
       return floor !== undefined && !reaches(installed?.guests.get(workload), floor);
     });
-    return { saved: withGuests(installed ?? latest, outdated), latest, isLost, faults };
+    const text = await readFile(join(this.#directory, FOREIGN), "utf8").catch(() => "");
+    const closedForeign = new Set(text.split("\n").filter(Boolean));
+    this.#hasForeign = closedForeign.size > 0;
+    return {
+      saved: withGuests(installed ?? latest, outdated),
+      latest: this.#hasForeign ? { ...latest, closedForeign } : latest,
+      isLost,
+      faults,
+    };
   }
 
   prepare(state: GuestState): Promise<void> {
@@ -90,6 +104,9 @@ export class GuestFileStore implements GuestStore {
     await this.#watermark.lowerTo(state);
     await this.#disk.save(state);
     await this.#watermark.raiseTo(state);
+    const foreign = [...(state.closedForeign ?? [])];
+    this.#hasForeign ||= foreign.length > 0;
+    if (this.#hasForeign) await this.#foreign.write(foreign.join("\n"));
   }
 
   async #write(

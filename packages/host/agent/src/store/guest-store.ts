@@ -29,6 +29,6 @@ export interface GuestStore {
 export function restoreGuests(state: GuestState = NO_GUESTS): StoredGuests {
   const guests = new Map(state.guests);
   for (const [id, guest] of guests) guests.set(id, { ...guest, addresses: [], isDeparted: false });
-  const saved = { guests, networks: state.networks };
+  const saved = { ...state, guests };
   return { saved, latest: saved, isLost: false, faults: [] };
 }

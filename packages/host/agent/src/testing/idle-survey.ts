@@ -8,6 +8,8 @@ export function idleSurvey(): GuestSurvey {
     findLocalities: async (addresses) => new Map(addresses.map((each) => [each, "visible"])),
     findForeignNetworks: async () => [],
     findDrops: async () => [],
+    hasPort: async () => false,
+    isPortOfNone: async () => false,
     hairpinProblem: undefined,
     learningBridges: [],
     unlistedNeighbours: [],

@@ -5,6 +5,7 @@ export interface Packet {
   /** Address and port, as opaque text. */
   readonly source: string;
   readonly destination: string;
+  readonly ports: Readonly<Record<"source" | "destination", number>>;
   readonly payload: Buffer;
   readonly tcp?: TcpHeader;
 }
@@ -39,12 +40,13 @@ export function readPacket(packet: Uint8Array): Packet | undefined {
     start += 8 * (bytes.readUInt8(start + 1) + 1);
   }
   const body = bytes.subarray(start);
+  if (body.length < 8) return undefined;
+  const ports = { source: body.readUInt16BE(0), destination: body.readUInt16BE(2) };
   const [at, size] = isV4 ? [12, 4] : [8, 16];
   const source = bytes.toString("hex", at, at + size) + body.toString("hex", 0, 2);
   const destination = bytes.toString("hex", at + size, at + 2 * size) + body.toString("hex", 2, 4);
-  if (protocol === UDP && body.length >= 8) {
-    return { source, destination, payload: body.subarray(8, body.readUInt16BE(4)) };
-  }
+  if (protocol === UDP)
+    return { source, destination, ports, payload: body.subarray(8, body.readUInt16BE(4)) };
   if (protocol !== TCP || body.length < 20) return undefined;
   const flags = body.readUInt8(13);
   const tcp = {
@@ -56,7 +58,7 @@ export function readPacket(packet: Uint8Array): Packet | undefined {
     isSyn: (flags & 2) !== 0,
     isReset: (flags & 4) !== 0,
   };
-  return { source, destination, payload: body.subarray(4 * (body.readUInt8(12) >> 4)), tcp };
+  return { source, destination, ports, payload: body.subarray(4 * (body.readUInt8(12) >> 4)), tcp };
 }
 
 /** Returns an address in the IP header, or the empty string for a short packet. */

@@ -1,5 +1,6 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { netnsOf } from "@ringwall/netlink";
+import type { SeenPacket } from "@ringwall/nftables/queue";
 import type { Answer } from "../answers/answer.ts";
 import { Exchanges } from "../answers/exchanges.ts";
 import { readAddress } from "../answers/ip-packet.ts";
@@ -8,7 +9,6 @@ import { Renewals } from "../answers/renewals.ts";
 import type { LearnedAddress, NameCounts, UsedName } from "../contract.ts";
 import { type Channel, LOG_PREFIXES } from "../kernel/commands.ts";
 import type { KernelElement } from "../kernel/elements.ts";
-import type { SeenPacket } from "../kernel/queue-messages.ts";
 import { CommandSender } from "./command-sender.ts";
 import { LookUps } from "./look-ups.ts";
 import { PacketQueue } from "./packet-queue.ts";

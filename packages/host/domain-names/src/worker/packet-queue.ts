@@ -15,10 +15,11 @@ import {
   bindQueue,
   decodePacket,
   queueFallbacks,
-  releaseAs,
+  release,
   releaseUpTo,
   type SeenPacket,
-} from "../kernel/queue-messages.ts";
+} from "@ringwall/nftables/queue";
+import { MAX_QUEUED_PACKETS } from "../limits.ts";
 import { Relay } from "../relay/relay.ts";
 
 /** The queue and the log group take the first of these numbers that is free for both. */
@@ -55,7 +56,8 @@ export class PacketQueue {
       const queue = new PacketQueue(netns, number, listener);
       await queue.#relay.opened;
       const error =
-        (await queue.#request(bindLogGroup(number))) ?? (await queue.#request(bindQueue(number)));
+        (await queue.#request(bindLogGroup(number))) ??
+        (await queue.#request(bindQueue(number, MAX_QUEUED_PACKETS)));
       if (error === undefined) return queue;
       await queue.close();
       if (error !== "EPERM" && error !== "EBUSY") {
@@ -129,7 +131,7 @@ export class PacketQueue {
     if (packet.kind !== "held") return;
     if (replacement !== undefined) {
       this.#release();
-      this.#relay.send(releaseAs(this.number, packet.id, replacement));
+      this.#relay.send(release(this.number, packet.id, replacement));
       return;
     }
     this.#lastHeld = packet.id;

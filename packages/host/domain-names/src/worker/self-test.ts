@@ -1,5 +1,5 @@
+import type { SeenPacket } from "@ringwall/nftables/queue";
 import { LOG_PREFIXES } from "../kernel/commands.ts";
-import type { SeenPacket } from "../kernel/queue-messages.ts";
 import type { CommandSender } from "./command-sender.ts";
 import type { PacketQueue } from "./packet-queue.ts";
 

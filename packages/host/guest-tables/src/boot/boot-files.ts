@@ -4,8 +4,7 @@ import { isDeepStrictEqual } from "node:util";
 import { DerivedFile, removeFile, unwritableError } from "@ringwall/files";
 import { adaptVerdictMaps, fullScript, type KernelSupport, type Table } from "@ringwall/nftables";
 import type { GuestTable } from "../guest-backend.ts";
-import type { TableOptions } from "../table/compile-table.ts";
-import { compileBootTables } from "./boot-layout.ts";
+import { type BootOptions, compileBootTables } from "./boot-layout.ts";
 
 /** Each file is a transaction of its own, so that one that fails to load holds back no other. */
 const FILES = { inet: "boot-guests.nft", bridge: "boot-guest-ports.nft" } as const;
@@ -21,7 +20,7 @@ interface BootFilesDeps {
 
 interface Scripts extends Readonly<Record<keyof typeof FILES, string | undefined>> {
   readonly source: GuestTable | undefined;
-  readonly options: TableOptions;
+  readonly options: BootOptions;
 }
 
 /** Keeps the scripts that close a host's guests at boot. Failures reject with an AgentError. */
@@ -40,7 +39,7 @@ export class BootFiles {
    */
   async write(
     source: GuestTable | undefined,
-    options: TableOptions,
+    options: BootOptions,
     verifies: boolean,
   ): Promise<void> {
     const last = this.#written;
@@ -68,7 +67,7 @@ export class BootFiles {
     for (const name of Object.values(FILES)) await this.#replace(name, undefined);
   }
 
-  async #compile(source: GuestTable | undefined, options: TableOptions): Promise<Scripts> {
+  async #compile(source: GuestTable | undefined, options: BootOptions): Promise<Scripts> {
     if (source === undefined) return { source, options, inet: undefined, bridge: undefined };
     const { nft, acceptsBridgeTable } = this.#deps;
     const { inet, bridge } = compileBootTables(source, options);

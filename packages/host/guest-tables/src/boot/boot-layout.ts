@@ -22,6 +22,7 @@ import { compileTable, type TableOptions } from "../table/compile-table.ts";
 import { GUEST_FIELD } from "../table/fixed-chains.ts";
 import { MARKED_GROUP_FRAME } from "../table/marks.ts";
 import { allClosedNetworks } from "../table/perimeter.ts";
+import type { KnownVms } from "../vms/vm-rules.ts";
 
 /** Only the tables of the boot rules have this chain. */
 export const BOOT_CHAIN = "boot";
@@ -31,12 +32,16 @@ const CLOSED_SETS = { ip: "closed4", ip6: "closed6" } as const;
 /** The tables for routed and for bridged packets. */
 export type BootTables = Readonly<Record<"inet" | "bridge", Table>>;
 
+export interface BootOptions extends TableOptions {
+  readonly vms?: KnownVms | undefined;
+}
+
 /** Compiles the result of `bootTableOf`. */
-export function compileBootTables(source: GuestTable, options: TableOptions): BootTables {
+export function compileBootTables(source: GuestTable, options: BootOptions): BootTables {
   const compiled = compileTable(source, options);
   if (!compiled.ok) throw new RangeError("the boot rules must not contain policies");
   const { table } = compiled;
-  const ports = compilePortTable(table.bindings);
+  const ports = compilePortTable(table.bindings, undefined, options.vms);
   return {
     inet: { ...table, chains: [...table.chains, regularChain(BOOT_CHAIN, [])] },
     bridge: {

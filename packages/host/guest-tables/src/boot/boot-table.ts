@@ -26,11 +26,15 @@ export function bootTableOf(
   }
   const engine = table.engine && {
     ...table.engine,
+    withUnknownPorts: [],
+    buildPorts: new Map(),
     publishedPorts: table.engine.publishedPorts.filter(({ addresses }) =>
       addresses.some((address) => bindings.has(address)),
     ),
   };
   const closesUnbound = networks.length > 0;
-  const boot = { bindings, bodies: [], networks, closesUnbound, ...(engine && { engine }) };
+  const { vms } = table;
+  const optional = { ...(engine && { engine }), ...(vms && { vms }) };
+  const boot = { bindings, bodies: [], networks, closesUnbound, ...optional };
   return isEnforcing(boot) ? boot : undefined;
 }

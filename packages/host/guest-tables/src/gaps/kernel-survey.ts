@@ -1,4 +1,4 @@
-import type { NetworkReader } from "@ringwall/host-network";
+import { forgetListings, listLinks, type NetworkReader } from "@ringwall/host-network";
 import type { NftLister } from "@ringwall/nftables";
 import { GuestGapKind, type SourceDrops } from "@ringwall/wire";
 import type { GuestSurvey } from "../guest-survey.ts";
@@ -65,8 +65,10 @@ export class KernelSurvey implements GuestSurvey {
     const gaps = findLinkGaps(table.bindings, { ...network, bridgeOf });
     this.awaitsLink = [...gaps.values()].includes(DETACHED);
     const kind = GuestGapKind.OTHER_ADDRESSES;
+    const { listedContainers = [] } = table.options;
+    const proxied = listedContainers.filter((address) => table.bindings.get(address)?.isClosed);
     return new Map([
-      ...table.perimeter.listedContainers.map((address) => [address, LISTED_CONTAINER] as const),
+      ...proxied.map((address) => [address, LISTED_CONTAINER] as const),
       ...[...ports.gaps].map(([address, detail]) => [address, { kind, detail }] as const),
       ...gaps,
     ]);
@@ -86,6 +88,29 @@ export class KernelSurvey implements GuestSurvey {
     if (networks.length === 0) return [];
     const { routes } = await this.#deps.network.read();
     return networks.filter((each) => routes.hasRemotePart(each));
+  }
+
+  async hasPort(port: number): Promise<boolean> {
+    return (await listLinks(this.#deps.network.netns)).some(({ index }) => index === port);
+  }
+
+  async isPortOfNone(
+    port: number,
+    bridge: string,
+    containers: readonly (readonly string[])[],
+  ): Promise<boolean> {
+    const { network, ports } = this.#deps;
+    // The kernel reports a change of carrier up to a second late.
+    forgetListings(network.netns);
+    const links = (await listLinks(network.netns)).filter((link) => link.bridge === bridge);
+    const live = new Set(links.map(({ index }) => index));
+    const placements = ports.placements.filter((each) => live.has(each.port));
+    const placed = new Set(placements.map(({ address }) => address));
+    return (
+      live.has(port) &&
+      placements.every((each) => each.port !== port) &&
+      containers.every((addresses) => addresses.some((address) => placed.has(address)))
+    );
   }
 
   async findDrops(): Promise<readonly SourceDrops[]> {

@@ -56,8 +56,10 @@ export const PLACED_SETS = { ip: "placed4", ip6: "placed6" } as const;
 export const PINNED_SETS = { ip: "pinned4", ip6: "pinned6" } as const;
 export const CLAIM_SETS = { ip: "claims4", ip6: "claims6" } as const;
 
-/** The virtual MAC addresses of VRRP, which rightly move between guests (RFC 9568 §7.3). */
-const VRRP_MAC = /^00:00:5e:00:0[12]:/;
+/** True for the virtual MAC addresses of VRRP, which rightly move between guests (RFC 9568 §7.3). */
+export function isVirtualMac(mac: string): boolean {
+  return /^00:00:5e:00:0[12]:/.test(mac);
+}
 
 /** The comment of a container's placement. */
 const WITH_RUN = new RegExp(`^(.+)@([0-9a-f]{${RUN_DIGITS}})$`);
@@ -116,21 +118,43 @@ export function ownPorts(
   });
 }
 
-/** A granted claim has its holder and run as a comment, so that the next process can take it over. */
-export function portBindingSets(bindings: Bindings, binding: PortBinding): BindingSet[] {
-  const { placements, strict, transit, open = [], indexes } = binding;
-  const set = (name: string, key: string, entries: readonly (readonly [string, string])[]) => ({
+/** True if the sets let a port send from a bound address. */
+export function mayUse(
+  bindings: Bindings,
+  binding: PortBinding,
+  port: number,
+  address: string,
+): boolean {
+  if (!binding.placed.has(address) && !binding.possible?.has(address)) return true;
+  return ownPorts(bindings, binding).some((own) => own[0] === address && own[1] === port);
+}
+
+/** Returns a set whose keys may start with a port. */
+export function portSet(
+  name: string,
+  key: string,
+  entries: readonly (readonly [key: string, comment: string])[],
+  indexes: PortBinding["indexes"],
+): BindingSet {
+  return {
     name,
     declaration: `set ${name} { typeof ${key}; }`,
     entries: new Map(entries),
-    read: (listed: unknown): [string, string][] => {
+    read: (listed) => {
       const { key, comment } = readElement(listed, indexes);
       return [[key.join(" . "), commentOf(comment)]];
     },
-  });
+  };
+}
+
+/** A granted claim has its holder and run as a comment, so that the next process can take it over. */
+export function portBindingSets(bindings: Bindings, binding: PortBinding): BindingSet[] {
+  const { placements, strict, transit, open = [], indexes } = binding;
+  const set = (name: string, key: string, entries: readonly (readonly [string, string])[]) =>
+    portSet(name, key, entries, indexes);
   const plain = (keys: readonly (string | number)[]) => keys.map((key) => [`${key}`, ""] as const);
   const portsOf = (some: readonly Placement[]) => plain(some.map(({ port }) => port));
-  const stations = placements.filter(({ mac }) => mac !== "" && !VRRP_MAC.test(mac));
+  const stations = placements.filter(({ mac }) => mac !== "" && !isVirtualMac(mac));
   const exempt = placements.filter(({ address }) => bindings.get(address)?.mayUseAnySource);
   const confined = placements.filter(({ address }) => bindings.get(address)?.isConfined);
   const holders = new Map(

@@ -6,6 +6,7 @@
 import { type HostNetwork, PORT_KINDS } from "@ringwall/host-network";
 import type { Bindings } from "../table/bindings.ts";
 import type { Placement } from "./placements.ts";
+import type { PortGuests } from "./port-guests.ts";
 
 /** With more possible ports than this, the sets would grow with the square of the number of containers. */
 const MAX_POSSIBLE_PORTS = 16;
@@ -15,10 +16,12 @@ export class FirstPorts {
   #byRun: ReadonlyMap<string, ReadonlySet<number>> = new Map();
 
   /** `links` has the indexes from a listing that began after the engine's list with these bindings was read. */
-  follow(bindings: Bindings, links: ReadonlySet<number> | undefined): void {
+  follow({ bindings, links, buildPorts }: PortGuests): void {
     const byRun = new Map<string, ReadonlySet<number>>();
-    for (const { run } of bindings.values()) {
-      const first = run === undefined ? undefined : (this.#byRun.get(run) ?? links);
+    for (const [address, { run }] of bindings) {
+      const port = buildPorts?.get(address);
+      const possible = port === undefined ? links : new Set([port]);
+      const first = run === undefined ? undefined : (this.#byRun.get(run) ?? possible);
       if (run !== undefined && first !== undefined) byRun.set(run, first);
     }
     this.#byRun = byRun;

@@ -33,7 +33,7 @@ export class PortBinder {
     const { bindings, isEnforcing } = guests;
     const { links } = host;
     this.#placements.prune(isEnforcing ? bindings : new Map(), host.links);
-    this.#firstPorts.follow(bindings, guests.links);
+    this.#firstPorts.follow(guests);
     const { all: placements } = this.#placements;
     this.#isBinding =
       isEnforcing &&

@@ -3,6 +3,7 @@ import { AgentError, Semaphore } from "@ringwall/basics";
 import {
   type HostNetwork,
   type Link,
+  listForwarding,
   listLinks,
   type NetworkReader,
   solicit,
@@ -18,6 +19,7 @@ import {
   type TableListener,
 } from "@ringwall/nftables";
 import { type Counters, readCounters } from "../sources/read-drops.ts";
+import type { VmTracker } from "../vms/vm-tracker.ts";
 import { readClaims, readPlacements } from "./binding-sets.ts";
 import { type Learned, learnedPorts, learnedScript, readLearned } from "./learned.ts";
 import { LinkLocalLearning } from "./link-local-learning.ts";
@@ -37,6 +39,7 @@ import {
 export interface PortGuardOptions {
   readonly nft: readonly string[] | undefined;
   readonly network: NetworkReader;
+  readonly vms: VmTracker;
   /** True while a new link may end a gap that the caller has reported. */
   readonly awaitsLink: () => boolean;
 }
@@ -120,8 +123,18 @@ export class PortGuard {
     return this.#driver.installed?.guarded ?? [];
   }
 
+  /** The addresses that the table in the kernel closes at this host's own ports. */
+  get arriving(): readonly string[] {
+    return this.#driver.installed?.vms?.arriving ?? [];
+  }
+
   get placements(): readonly Placement[] {
     return this.#binder?.placements ?? [];
+  }
+
+  /** See `PortTable.mayUse`. */
+  mayUse(port: number, address: string): boolean {
+    return this.#table.mayUse(port, address);
   }
 
   /** Returns the bridge port on which a listed address has announced itself. */
@@ -227,7 +240,7 @@ export class PortGuard {
       isEnforcing ? await readPlacements(this.#driver.lister, this.#indexes) : [],
     );
     const binder = this.#binder;
-    await this.#load(compilePortTable(bindings, binder.follow(guests, host)));
+    await this.#loadFor({ guests, host, binder });
     const former = this.#followed?.guests.bindings;
     const hasSameRun = ([address]: [string, string]) =>
       former?.get(address)?.run === bindings.get(address)?.run;
@@ -268,7 +281,7 @@ export class PortGuard {
     const bound = binder.locate(guests, host);
     return {
       targets: [...listed.targets, ...bound.targets],
-      gaps: new Map([...bound.gaps, ...listed.gaps]),
+      gaps: new Map([...bound.gaps, ...listed.gaps, ...this.#options.vms.gaps]),
     };
   }
 
@@ -279,7 +292,16 @@ export class PortGuard {
     if (!this.#table.bindsPorts) return;
     const shared = new Set(learnedPorts(this.#learned, SHARED_PORTS));
     binder.grant(await readClaims(this.#driver.lister, this.#indexes), guests, host, shared);
-    await this.#load(compilePortTable(guests.bindings, binder.follow(guests, host)));
+    await this.#loadFor({ guests, host, binder });
+  }
+
+  async #loadFor({ guests, host, binder }: Followed): Promise<void> {
+    const { network, vms } = this.#options;
+    const binding = binder.follow(guests, host);
+    const hasVms = guests.isEnforcing && guests.vms?.size && host.bridges.size > 0;
+    const stations = hasVms ? await listForwarding(network.netns) : [];
+    const ofVms = await vms.follow({ guests, host, placements: binder.placements, stations });
+    await this.#load(compilePortTable(guests.bindings, binding, ofVms));
   }
 
   /** Brings the kernel to `table`. */
@@ -287,7 +309,7 @@ export class PortGuard {
     const { installed } = this.#driver;
     this.#table = table;
     this.#updateWatchers();
-    if (table.listed.length === 0 && !table.bindsPorts) {
+    if (table.listed.length === 0 && !table.bindsPorts && !table.vms?.homes.size) {
       this.#gaps = new Map();
       this.#learned = new Map();
       if (this.#mayExist) await this.#driver.removeIfPresent();
@@ -295,13 +317,13 @@ export class PortGuard {
       return;
     }
     this.#mayExist = true;
-    // An update cannot add or remove the sets that bind ports.
-    if (installed?.bindsPorts !== table.bindsPorts) {
+    // An update cannot add or remove the sets that have ports.
+    const hasSameSets = installed?.bindingSets?.length === table.bindingSets?.length;
+    if (!hasSameSets) {
       await this.#readLearned().catch(() => undefined);
       if (await this.#reload(table)) return;
     }
-    const update =
-      installed?.bindsPorts === table.bindsPorts ? planUpdate(installed, table) : undefined;
+    const update = installed && hasSameSets ? planUpdate(installed, table) : undefined;
     if (installed !== undefined && update?.transactions.length === 0) {
       this.#table = installed;
       return;
@@ -338,7 +360,11 @@ export class PortGuard {
 
   #updateWatchers(): void {
     const changed = this.#changed;
-    if (changed === undefined || this.#table.listed.length + this.#exposed.length === 0) {
+    const { listed, vms } = this.#table;
+    if (
+      changed === undefined ||
+      listed.length + this.#exposed.length + (vms?.homes.size ?? 0) === 0
+    ) {
       for (const stop of this.#unwatch.splice(0)) stop();
     } else if (this.#unwatch.length === 0) {
       const search = () => this.#searchAndReport(() => this.#follow());
@@ -356,7 +382,7 @@ export class PortGuard {
     const isSought = await this.#search();
     // A new gap waits for the periodic check, because every guest has one while it boots.
     const hasImproved = this.#gaps.size < before || this.#guardedShared > guarded;
-    if (hasImproved || this.#options.awaitsLink()) this.#changed?.();
+    if (hasImproved || this.#options.awaitsLink() || this.#options.vms.isUnsaved) this.#changed?.();
     return isSought || this.#options.awaitsLink();
   }
 }

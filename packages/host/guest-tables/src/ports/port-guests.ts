@@ -1,5 +1,7 @@
 /** What the port table takes from the guests' table. */
+import { isDeepStrictEqual } from "node:util";
 import { prefixMatcher } from "@ringwall/addresses";
+import type { GuestTable } from "../guest-backend.ts";
 import { type Bindings, isSameBindings } from "../table/bindings.ts";
 import { type EngineBridges, sharedBridges, subnetsOf } from "../table/engine-bridges.ts";
 
@@ -16,6 +18,11 @@ export interface PortGuests {
   readonly shared: readonly string[];
   /** The indexes of the links, listed after the engine's containers. Undefined if they are not known. */
   readonly links?: ReadonlySet<number> | undefined;
+  readonly vms?: GuestTable["vms"];
+  /** The bridges of engines and of `--guest-networks`, which have rules of their own for new ports. */
+  readonly otherBridges?: readonly string[];
+  /** See `EngineLayout.buildPorts`. */
+  readonly buildPorts?: ReadonlyMap<string, number> | undefined;
 }
 
 /**
@@ -63,6 +70,8 @@ export function isSameGuests(before: PortGuests, after: PortGuests): boolean {
 function hasSameNetworks(before: PortGuests, after: PortGuests): boolean {
   return (
     before.isEnforcing === after.isEnforcing &&
+    isDeepStrictEqual(before.vms, after.vms) &&
+    before.otherBridges?.join() === after.otherBridges?.join() &&
     before.closed.join() === after.closed.join() &&
     before.shared.join() === after.shared.join()
   );

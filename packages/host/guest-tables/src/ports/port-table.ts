@@ -20,10 +20,12 @@ import {
 import { DROP_COUNTERS } from "../sources/drop-counters.ts";
 import type { Bindings } from "../table/bindings.ts";
 import { GROUP_FRAME, type ListedAddress, listedAddresses, TO_HOST_MARK } from "../table/marks.ts";
+import { NO_VM_PARTS, type VmRules, vmParts } from "../vms/vm-rules.ts";
 import { bindingChains, CHECK_SOURCE_RULE, OWN_SOURCE_RULES } from "./binding-chains.ts";
 import {
   BOUND_SETS,
   CLAIMS,
+  mayUse,
   OWN_SETS,
   PINNED_SETS,
   type PortBinding,
@@ -31,6 +33,7 @@ import {
   portAddressSets,
   portBindingSets,
 } from "./binding-sets.ts";
+import { heldParts } from "./held-packets.ts";
 import { dropExceptDiscovery, type OpenPortRules, openPortRules } from "./open-ports.ts";
 
 export const PORT_TABLE = "bridge ringwall_ports";
@@ -41,8 +44,12 @@ export interface PortTable extends Table {
   /** The dynamic sets in which the kernel learns where the listed guests are. */
   readonly learnedSets: readonly DynamicSet[];
   readonly bindsPorts: boolean;
+  /** Absent if it has no rules for VMs. */
+  readonly vms: VmRules | undefined;
   /** The subnets whose unlisted addresses it closes at all ports but those of open containers. */
   readonly guarded: readonly string[];
+  /** True if it lets a port send from a bound address. */
+  mayUse(port: number, address: string): boolean;
 }
 
 /** A station is a MAC address on a port. */
@@ -85,11 +92,16 @@ function stationsOf({ id }: ListedAddress): string {
  * Compiles the table. Listed guests are located in every mode, so that enforcement takes effect at once.
  * Without `binding`, any port may use any address.
  */
-export function compilePortTable(bindings: Bindings, binding?: PortBinding): PortTable {
+export function compilePortTable(
+  bindings: Bindings,
+  binding?: PortBinding,
+  vms?: VmRules,
+): PortTable {
   const listed = listedAddresses(bindings);
   const closed = listed.filter(({ isClosed }) => isClosed);
   // Pods have no unlisted addresses, so their frames are spared the hooks that close those.
-  const closesUnlisted = listed.length > 0 || binding === undefined;
+  const closesUnlisted = listed.length > 0 || binding === undefined || vms !== undefined;
+  const ofVms = vms ? vmParts(vms) : NO_VM_PARTS;
   const pinned = binding && listed.some(({ run }) => run) ? pinnedSets(binding) : [];
   const learnedSets = [
     ...COMMON_SETS,
@@ -108,8 +120,10 @@ export function compilePortTable(bindings: Bindings, binding?: PortBinding): Por
   );
   const guarded = binding?.guarded ?? [];
   const open = openPortRules(guarded);
+  const held = heldParts(guarded);
   const sourceRules = [
     ...OWN_SOURCE_RULES,
+    ...held.rules,
     ...open.beforeChecks,
     CHECK_SOURCE_RULE,
     ...open.afterChecks,
@@ -117,22 +131,27 @@ export function compilePortTable(bindings: Bindings, binding?: PortBinding): Por
   return {
     name: PORT_TABLE,
     guarded,
+    mayUse: (port, address) => binding === undefined || mayUse(bindings, binding, port, address),
     listed,
     learnedSets,
     bindsPorts: binding !== undefined,
+    vms,
     addressSets: [...bound, ...(binding ? portAddressSets(binding) : []), ...pinned],
     dynamicSets: [...learnedSets, ...(binding ? [...CLAIMS, ...DROP_COUNTERS] : [])],
-    bindingSets: binding ? portBindingSets(bindings, binding) : [],
+    bindingSets: [...(binding ? portBindingSets(bindings, binding) : []), ...ofVms.sets],
     chains: [
+      ...ofVms.chains,
       ...(binding ? bindingChains(bindings, binding, pinned.length > 0) : []),
       ...(closesUnlisted
         ? [
             ...learningChains(listed),
             unlistedSource(),
-            ...inboundChains(closed, pinned.length > 0, open),
+            ...inboundChains(closed, pinned.length > 0, open, ofVms.toPort),
           ]
         : []),
+      ...held.chains,
       regularChain("from_port", [
+        ...ofVms.fromPort,
         ...(binding ? sourceRules : []),
         ...(closesUnlisted ? outboundRules(closed) : []),
       ]),
@@ -193,6 +212,7 @@ function inboundChains(
   closed: readonly ListedAddress[],
   hasPinned: boolean,
   open: OpenPortRules,
+  toVms: readonly string[],
 ): Chain[] {
   // A container that reuses an address may get its MAC address too, and so datagrams without any ARP.
   const pinned = (hasPinned ? FAMILIES : []).flatMap((family) =>
@@ -226,6 +246,7 @@ function inboundChains(
     ]),
     // After br_netfilter (-1), so that other programs' forward rules never see the mark.
     baseChain("forward", { hook: "forward", priority: 200 }, [
+      ...toVms,
       ...pinned,
       ...open.forward,
       `oif @${IDENTIFIED_PORTS} goto to_port comment "guest port"`,
@@ -235,6 +256,7 @@ function inboundChains(
       ...pinned,
       ...open.output,
       'ip6 saddr fe80::/10 accept comment "the host itself"',
+      ...toVms,
       `${RECEIVER} @stations goto to_port comment "guest"`,
     ]),
   ];

@@ -2,6 +2,7 @@ import type { NameLearner } from "@ringwall/domain-names";
 import type { ReadHostFile } from "@ringwall/host-network";
 import type { ReadOwnAddresses } from "@ringwall/host-table";
 import type { AlwaysAccept, Conntrack } from "@ringwall/nftables";
+import type { Sender } from "../first-packets/first-packets.ts";
 
 export interface NftablesGuestBackendOptions {
   /** The agent's state directory, for the boot rules. Temporary scripts go into a directory below it. */
@@ -32,6 +33,8 @@ export interface NftablesGuestBackendOptions {
   readonly anySource?: readonly string[];
   /** The result of `parseRoutedPool`. Default: none. */
   readonly routedPool?: readonly string[];
+  /** See `FirstPacketsOptions.unlisted`. */
+  readonly unlisted?: (sender: Sender) => void;
   /** Reports a problem that does not stop an install. */
   readonly warn?: (message: string) => void;
 }

@@ -24,6 +24,7 @@ import { mayUseAnySource } from "../sources/any-source.ts";
 import { DROP_COUNTERS } from "../sources/drop-counters.ts";
 import { NO_SOURCE_SETTINGS, type SourceSettings } from "../sources/source-settings.ts";
 import { tunnelSets } from "../sources/tunnel-guard.ts";
+import { arrivalChains, arrivingAddresses } from "../vms/arrivals.ts";
 import {
   type Bindings,
   bindingSets,
@@ -65,11 +66,13 @@ type BoundChains = BodyChains & Pick<CompiledBinding, "routes">;
 export interface TableOptions
   extends Omit<
       Perimeter,
-      "isEnforcing" | "closedNetworks" | "sources" | "bridges" | "listedContainers"
+      "isEnforcing" | "closedNetworks" | "sources" | "bridges" | "withUnknownPorts"
     >,
     BridgeOptions {
   /** The addresses from the guests file that are on Docker's bridges. Default: none. */
   readonly listedContainers?: readonly string[] | undefined;
+  /** The addresses of arriving VMs that the port table in the kernel closes. Default: none. */
+  readonly arriving?: readonly string[] | undefined;
   /** Absent without `--routed`. */
   readonly routed?: RoutedPool | undefined;
   /** Default: no tunnels, no other routing tables and no exempt guests. */
@@ -145,7 +148,9 @@ export function compileTable(
       });
     }
     if (refused.size > 0) return { ok: false, refused };
-    const bindings = compileBindings(source, chainsOf, sources.anySource, before?.bindings);
+    const arriving = arrivingAddresses(source).filter((each) => options.arriving?.includes(each));
+    const settings = { anySource: sources.anySource, arriving };
+    const bindings = compileBindings(source, chainsOf, settings, before?.bindings);
     const keepsBindings = isSameBindings(before?.bindings, bindings);
     // A guest that switches chains could otherwise meet a mix of its old and its new rules.
     if (sharedRules.rewritesChains && !keepsBindings) return compileChains(false);
@@ -154,9 +159,10 @@ export function compileTable(
       sources,
       isEnforcing: isEnforcing(source),
       closedNetworks: closedNetworks(source),
-      listedContainers: (options.listedContainers ?? []).filter(
-        (address) => bindings.get(address)?.isClosed,
-      ),
+      withUnknownPorts: [
+        ...(options.listedContainers ?? []),
+        ...(source.engine?.withUnknownPorts ?? []),
+      ].filter((address) => bindings.get(address)?.isClosed),
       bridges: engineBridges(source.engine, bindings, closedNetworks(source), options),
     };
     const containers = containerParts(
@@ -208,6 +214,7 @@ export function compileTable(
         ...fixedChains(perimeter, bindings, options.logPerSecond),
         ...[...sharedRules.byKey.values()].map(({ chain }) => chain),
         ...distinctChains([...chainsOf.values()]),
+        ...(arriving.length > 0 ? arrivalChains(perimeter) : []),
         ...containers.chains,
         ...routed.chains,
         ...quarantine.chains,
@@ -253,15 +260,15 @@ export function isSameNetwork(from: GuestTable, to: GuestTable): boolean {
   return (
     isEnforcing(from) === isEnforcing(to) &&
     closedNetworks(from).join() === closedNetworks(to).join() &&
+    isDeepStrictEqual(from.vms, to.vms) &&
     isDeepStrictEqual(from.engine, to.engine)
   );
 }
 
 /** True if the table denies traffic of any guest. */
-export function isEnforcing({ closesUnbound, engine, bindings }: GuestTable): boolean {
-  return (
-    closesUnbound || engine?.closesNewBridges === true || [...bindings.values()].some(isClosed)
-  );
+export function isEnforcing({ closesUnbound, engine, bindings, vms }: GuestTable): boolean {
+  if (closesUnbound || engine?.closesNewBridges || bindings.values().some(isClosed)) return true;
+  return vms?.values().some((state) => state === "enforced") === true;
 }
 
 /** A pod whose policy was lost is bound under its holder's name, which includes its instance. */
@@ -302,15 +309,16 @@ function checkNetwork(text: string): string {
 function compileBindings(
   { bindings }: GuestTable,
   chainsOf: ReadonlyMap<BodyDigest, BoundChains>,
-  anySource: readonly string[],
+  { anySource, arriving }: Readonly<Record<"anySource" | "arriving", readonly string[]>>,
   before: Bindings | undefined,
 ): Bindings {
   const compiled = new Map<string, CompiledBinding>();
   for (const [address, binding] of bindings) {
     const { rules } = binding;
     const chains = typeof rules === "string" ? undefined : chainsOf.get(rules.digest);
+    const state = rules === "open" ? rules : arriving.includes(address) ? "arriving" : "closed";
     const entry = (direction: Direction) =>
-      chains?.[direction].entry ?? waitingChain(direction, rules === "open" ? "open" : "closed");
+      chains?.[direction].entry ?? waitingChain(direction, state);
     const [outbound, inbound] = [entry("outbound"), entry("inbound")];
     const checked = before?.has(address) ? address : checkAddress(address);
     compiled.set(checked, {

@@ -76,8 +76,8 @@ export function deniedChain(direction: Direction, mode: EnforcementMode): string
 }
 
 /** Returns the name of the chain for a guest that has no policy yet. */
-export function waitingChain(direction: Direction, rules: "open" | "closed"): string {
-  return rules === "open" ? "unfiltered" : `closed_${direction}`;
+export function waitingChain(direction: Direction, state: "open" | "closed" | "arriving"): string {
+  return state === "open" ? "unfiltered" : `${state}_${direction}`;
 }
 
 /** Returns the rules that precede a policy's own. */
@@ -174,7 +174,7 @@ function lookupRules(direction: Direction, bridges: EngineBridges): string[] {
   ];
 }
 
-function exemptRules(direction: Direction, { isEnforcing, listedContainers }: Perimeter): string[] {
+function exemptRules(direction: Direction, { isEnforcing, withUnknownPorts }: Perimeter): string[] {
   // The host's own addresses can lie in a guest network: that of a bridge or of a tunnel.
   const ofHost =
     direction === "outbound"
@@ -184,7 +184,7 @@ function exemptRules(direction: Direction, { isEnforcing, listedContainers }: Pe
     ...(direction === "inbound" && isEnforcing
       ? [`${MARKED_GROUP_FRAME} meta mark set 0 comment "unmark"`]
       : []),
-    ...(direction === "inbound" ? proxyDropRules(listedContainers) : []),
+    ...(direction === "inbound" ? proxyDropRules(withUnknownPorts) : []),
     ...ofHost.map((match) => `${match} accept comment "the host itself"`),
     ...FAMILIES.map(
       (family) =>

@@ -102,7 +102,7 @@ function directionChains(direction: Direction, perimeter: Perimeter): Chain[] {
   const spare = (match: string, why: string): string => `${match} return comment "${why}"`;
   const ofHost = direction === "outbound" ? ["fib saddr type local"] : ['oif "lo"', HOST_TRAFFIC];
   const closed = regularChain(`closed_${direction}`, [
-    ...(direction === "inbound" ? proxyDropRules(perimeter.listedContainers) : []),
+    ...(direction === "inbound" ? proxyDropRules(perimeter.withUnknownPorts) : []),
     ...ofHost.map((match) => spare(match, "the host itself")),
     ...FAMILIES.map((family) =>
       spare(`${family} saddr . ${family} daddr @${GUEST_SETS[family]}`, "the guest itself"),

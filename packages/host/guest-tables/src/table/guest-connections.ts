@@ -16,12 +16,13 @@ const CLOSED = createStandIn(EnforcementMode.ENFORCED);
 
 /** Returns the checks that a table makes. Its bindings must be canonical, as they are once it is compiled. */
 export function guestConnectionRules(
-  { bindings }: GuestTable,
+  { bindings, vms }: GuestTable,
   natsPorts: readonly number[] | undefined,
 ): ConnectionRules {
   const filters = new Map<WorkloadPolicy, Readonly<Record<Direction, Filter | undefined>>>();
   const filterOf = (binding: GuestBinding | undefined, direction: Direction) => {
     if (binding === undefined || binding.rules === "open") return undefined;
+    if (vms?.get(binding.workload) === "arriving") return undefined;
     const policy = policyOf(binding) ?? CLOSED.policy;
     const known = filters.get(policy) ?? createFilters(policy, natsPorts);
     filters.set(policy, known);

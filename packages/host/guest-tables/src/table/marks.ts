@@ -25,6 +25,9 @@ export const OPEN_PORT_MARK = 0x5300_0000;
 /** Marks an open container's packet without a route back. It must stay on its bridge. */
 export const UNROUTED_MARK = 0x5400_0000;
 
+/** Marks a new port's packet on its way to the queue, where the hold tables clear it. */
+export const HELD_MARK = 0x5500_0000;
+
 /** Matches a broadcast or multicast frame. */
 export const GROUP_FRAME = "meta pkttype { broadcast, multicast }";
 

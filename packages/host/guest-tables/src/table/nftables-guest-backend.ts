@@ -30,6 +30,8 @@ import {
 import type { BodyDigest } from "@ringwall/wire";
 import { BootFiles } from "../boot/boot-files.ts";
 import { BOOT_CHAIN } from "../boot/boot-layout.ts";
+import { FirstPackets } from "../first-packets/first-packets.ts";
+import { Readiness } from "../first-packets/readiness.ts";
 import { KernelSurvey } from "../gaps/kernel-survey.ts";
 import { MasqueradeFinder } from "../gaps/masquerade-finder.ts";
 import type { FoundTable, GuestBackend, GuestTable } from "../guest-backend.ts";
@@ -41,6 +43,9 @@ import { allowContainerHairpins } from "../routes/hairpin.ts";
 import type { FleetAddresses } from "../sources/fleet-addresses.ts";
 import { SourceChecks } from "../sources/source-checks.ts";
 import { NO_SOURCE_SETTINGS } from "../sources/source-settings.ts";
+import { arrivingAddresses } from "../vms/arrivals.ts";
+import { VmMemoryFile } from "../vms/vm-memory.ts";
+import { VmTracker } from "../vms/vm-tracker.ts";
 import type { NftablesGuestBackendOptions } from "./backend-options.ts";
 import { GUEST_SETS, readHolder } from "./bindings.ts";
 import { shapeOf } from "./body-chains.ts";
@@ -81,6 +86,8 @@ export class NftablesGuestBackend implements GuestBackend {
   readonly #driver: PolicyDriver<CompiledTable>;
   readonly #guard: FlushGuard;
   readonly #ports: PortGuard;
+  readonly #firstPackets: FirstPackets;
+  readonly #vms: VmTracker;
   readonly #sources: SourceChecks;
   readonly #router: GuestRouter;
   readonly #boot: BootFiles;
@@ -91,7 +98,7 @@ export class NftablesGuestBackend implements GuestBackend {
   /** Undefined until the first install has read the table that an earlier process left. */
   #connections: FormerConnections | undefined;
   /** The links that existed when the table's options were read. */
-  #linkIndexes: ReadonlySet<number> | undefined;
+  #links: HostNetwork["links"] = [];
   /** The table that was installed last. */
   #table: CompiledTable | undefined;
   #guardTable: Table | undefined;
@@ -126,7 +133,9 @@ export class NftablesGuestBackend implements GuestBackend {
       anySource: options.anySource ?? [],
       warn,
     });
-    this.#ports = new PortGuard({ awaitsLink, network, nft: options.nft });
+    this.#vms = new VmTracker(new VmMemoryFile(options.directory, warn));
+    this.#ports = new PortGuard({ awaitsLink, network, nft: options.nft, vms: this.#vms });
+    this.#firstPackets = new FirstPackets({ nft, warn, unlisted: options.unlisted });
     this.survey = new KernelSurvey({
       table: () => this.#table,
       lister: this.#driver.lister,
@@ -173,8 +182,9 @@ export class NftablesGuestBackend implements GuestBackend {
     const before = this.#table;
     const natsPorts = this.#options.natsPorts?.();
     const ownAddresses = this.#options.ownAddresses?.();
-    const { guardedSubnets } = this.#ports;
-    const plan = planTable(source, { ...options, natsPorts, ownAddresses, guardedSubnets }, before);
+    const { guardedSubnets, arriving } = this.#ports;
+    const current = { natsPorts, ownAddresses, guardedSubnets, arriving };
+    const plan = planTable(source, { ...options, ...current }, before);
     if (!plan.ok) return plan.refused;
     const { table, isCompiled } = plan;
     this.#connections ??= await this.#inheritConnections();
@@ -184,12 +194,15 @@ export class NftablesGuestBackend implements GuestBackend {
       await this.#ender.release(rules, guestConnectionRules(before.source, natsPorts));
     await this.#connections.prepare(table.bindings);
     const update = this.#driver.installed === before ? plan.update : undefined;
+    this.#firstPackets.pause();
     const { ok, errorText } = await this.#driver.install(table, update).catch(async (thrown) => {
       // The table may be missing, and then the guard must not hold a guest that is no longer enforced.
       await this.#guard.followIfHeld(compileGuestGuard(table));
+      this.#firstPackets.resume();
       throw thrown;
     });
     if (!ok) {
+      this.#firstPackets.resume();
       const refused = await this.#classifier.confirm(errorText, () => this.#findRejected(source));
       return new Map(refused.map(({ digest, detail }) => [digest, detail]));
     }
@@ -201,22 +214,33 @@ export class NftablesGuestBackend implements GuestBackend {
     // The port table opens a container's address, which must be free of former connections by then.
     if (isCompiled) await this.#connections.update(table.bindings);
     await this.#ports.update({
-      links: this.#linkIndexes,
+      links: source.engine && new Set(this.#links.map(({ index }) => index)),
+      buildPorts: source.engine?.buildPorts,
       ...guests,
+      vms: source.vms,
+      otherBridges: [
+        ...table.perimeter.guestBridges,
+        ...(source.engine?.networks ?? []).map(({ bridge }) => bridge),
+      ],
       isEnforcing: isEnforcing(source),
       others: this.#sources.othersOf(table),
     });
     if (isCompiled) await this.#router.follow(table);
+    await this.#firstPackets.follow(
+      source.engine && new Readiness(table, this.#ports, this.#links),
+    );
     await this.#guard.follow(this.#guardTable);
     await allowContainerHairpins(source, this.#network.netns);
     if (source !== before?.source) {
       const isNarrowed = this.#narrowing.follow(before?.source, source);
       await this.#ender.follow(rules, !before ? "reloaded" : isNarrowed ? "narrowed" : "widened");
     }
-    // This table leaves a subnet to the port table only once that is in the kernel.
-    const isGuardedNow = (subnet: string) =>
-      !guardedSubnets.includes(subnet) && this.#ports.guardedSubnets.includes(subnet);
-    return guests.shared.some(isGuardedNow) ? this.#install(source, options) : NONE_REFUSED;
+    // This table leaves a subnet or an address to the port table only once that is in the kernel.
+    const left = [...guests.shared, ...arrivingAddresses(source)];
+    const taken = [...this.#ports.guardedSubnets, ...this.#ports.arriving];
+    const isNew = (each: string) => ![...guardedSubnets, ...arriving].includes(each);
+    const hasChanged = left.some((each) => taken.includes(each) && isNew(each));
+    return hasChanged ? this.#install(source, options) : NONE_REFUSED;
   }
 
   followFleet(addresses: FleetAddresses): void {
@@ -251,9 +275,17 @@ export class NftablesGuestBackend implements GuestBackend {
     const links = { uplinks, guestBridges, outerBridges, lookalikeLinks, foreignBridges };
     const routed = { ...NO_SOURCE_SETTINGS, sideRoutes: sources?.sideRoutes ?? [] };
     const { alwaysAccept } = this.#options;
+    await this.#vms.save();
     await this.#boot.write(
       table,
-      { ...links, logPerSecond, listedContainers, alwaysAccept, sources: routed },
+      {
+        vms: this.#vms.known,
+        ...links,
+        logPerSecond,
+        listedContainers,
+        alwaysAccept,
+        sources: routed,
+      },
       verifies,
     );
   }
@@ -299,6 +331,7 @@ export class NftablesGuestBackend implements GuestBackend {
     await this.#install(table.source, await this.#tableOptions(table.source, true));
     await this.#router.follow(this.#table ?? table, report.repaired > 0);
     const ports = await this.#ports.repair();
+    await this.#firstPackets.repair();
     if (report.repaired > 0) {
       const rules = guestConnectionRules(table.source, this.#options.natsPorts?.());
       await this.#ender.follow(rules, "reloaded");
@@ -310,7 +343,10 @@ export class NftablesGuestBackend implements GuestBackend {
   watch(changed: TableListener): () => void {
     const watched = [this.#driver, this.#ports, this.#containers, this.#ender];
     const stops = watched.map((each) => each.watch(changed));
-    stops.push(this.#guard.activate(() => changed(false)));
+    stops.push(
+      this.#guard.activate(() => changed(false)),
+      this.#firstPackets.activate(),
+    );
     return () => {
       for (const stop of stops) stop();
     };
@@ -323,7 +359,9 @@ export class NftablesGuestBackend implements GuestBackend {
     await this.#guard.follow(undefined);
     await this.#driver.remove();
     await this.#ports.remove();
+    await this.#firstPackets.remove();
     await this.#sources.remove();
+    await this.#vms.remove();
     this.#containers.close();
     await this.#boot.remove();
   }
@@ -339,13 +377,13 @@ export class NftablesGuestBackend implements GuestBackend {
     this.#guard.close();
     this.#driver.close();
     this.#ports.close();
+    this.#firstPackets.close();
     this.#containers.close();
   }
 
   async #tableOptions(source: GuestTable, isThorough = false): Promise<TableOptions> {
     const network = await this.#readNetwork(source, isThorough);
-    const links = source.engine && network.links;
-    this.#linkIndexes = links && new Set(links.map(({ index }) => index));
+    this.#links = network.links;
     const { logPerSecond, ownNamespace, alwaysAccept, routedPool: pool = [] } = this.#options;
     const sources = await this.#sources.settings(source, network);
     const containers = this.#containers.follow(source, network);

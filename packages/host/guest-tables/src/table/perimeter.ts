@@ -18,8 +18,8 @@ export interface Perimeter extends RemoteLinks, Lifelines {
   readonly outerBridges?: readonly string[] | undefined;
   /** Present if kube-proxy uses IPVS. Every other local address then belongs to a Service. */
   readonly ipvs?: { readonly ownAddresses: readonly string[] } | undefined;
-  /** The closed addresses from the guests file that are on Docker's bridges. */
-  readonly listedContainers: readonly string[];
+  /** The addresses of the closed containers whose published ports are not known. */
+  readonly withUnknownPorts: readonly string[];
   readonly sources: SourceSettings;
   readonly bridges: EngineBridges;
 }

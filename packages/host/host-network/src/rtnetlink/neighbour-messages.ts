@@ -33,6 +33,8 @@ export interface ForwardingEntry {
   readonly mac: string | undefined;
   /** The address to which a VXLAN device sends the frames. */
   readonly remote: string | undefined;
+  /** True if a frame from this address has made the entry. */
+  readonly isLearned: boolean;
 }
 
 export const NEIGHBOUR_DUMP: Dump<Neighbour> = {
@@ -40,9 +42,7 @@ export const NEIGHBOUR_DUMP: Dump<Neighbour> = {
   type: MESSAGE.newNeighbour,
   decode: (message) => {
     if (!isIpFamily(message.readUInt8(HEADER_BYTES))) return [];
-    const { link, mac, address } = decodeEntry(message);
-    const state = message.readUInt16LE(HEADER_BYTES + HEADER.state);
-    const isStatic = (state & (NUD.noArp | NUD.permanent)) !== 0;
+    const { link, mac, address, isStatic } = decodeEntry(message);
     return address === undefined ? [] : [{ link, address, mac, isStatic }];
   },
   keyOf: ({ link, address }) => `${link} ${address}`,
@@ -54,8 +54,9 @@ export function forwardingDump(index: number | undefined): Dump<ForwardingEntry>
     request: encodeMessage(MESSAGE.getNeighbour, FLAG.dump, [headerOf(FAMILY.bridge, index ?? 0)]),
     type: MESSAGE.newNeighbour,
     decode: (message) => {
-      const { link, mac, address } = decodeEntry(message);
-      return index === undefined || link === index ? [{ link, mac, remote: address }] : [];
+      const { link, mac, address: remote, isStatic } = decodeEntry(message);
+      const entry = { link, mac, remote, isLearned: !isStatic };
+      return index === undefined || link === index ? [entry] : [];
     },
     keyOf: ({ link, mac, remote }) => `${link} ${mac} ${remote}`,
   };
@@ -82,10 +83,12 @@ function headerOf(family: number, link: number, flags = 0): Buffer {
 
 function decodeEntry(
   message: Buffer,
-): Pick<Neighbour, "link" | "mac"> & { address: string | undefined } {
+): Omit<Neighbour, "address"> & { address: string | undefined } {
   const attributes = attributesOf(message, HEADER.bytes);
   const address = attributes[NDA.address];
+  const state = message.readUInt16LE(HEADER_BYTES + HEADER.state);
   return {
+    isStatic: (state & (NUD.noArp | NUD.permanent)) !== 0,
     link: message.readInt32LE(HEADER_BYTES + HEADER.link),
     mac: attributes[NDA.mac]?.toString("hex").match(/../g)?.join(":"),
     address: address && readAddress(address),

@@ -16,6 +16,7 @@ export function agentDownCommand(context: CommandContext): Command {
     .summary("remove the agent's rules (stopping the agent keeps them)")
     .description(
       "Removes the tables `inet ringwall`, `inet ringwall_guests`, `bridge ringwall_ports`, " +
+        "`bridge ringwall_hold`, `inet ringwall_hold`, " +
         "`bridge ringwall_quarantine`, `inet ringwall_dns`, `inet ringwall_reset_*`, `inet ringwall_seen`, " +
         "`inet ringwall_seen_out` and `inet ringwall_seen_guests`, the names of outbound " +
         "services and the rules that the next boot would load. The stored policy is kept, and the agent " +

@@ -5,12 +5,11 @@ import {
   encodeNetfilterMessage,
   encodeNumbers,
   FLAG,
+  readNumber,
   readString,
   typeOf,
 } from "@ringwall/netlink";
-import { asTransaction, parseTableId } from "@ringwall/nftables/messages";
-import { MAX_QUEUED_PACKETS } from "../limits.ts";
-import type { RelayOptions } from "../relay/protocol.ts";
+import { asTransaction, parseTableId } from "./messages.ts";
 
 const TYPES = {
   queued: 0x300,
@@ -22,7 +21,7 @@ const TYPES = {
   newRule: 0xa06,
 } as const;
 const QUEUE = { command: 1, copy: 2, length: 3, mask: 4, flags: 5 } as const;
-const QUEUED = { header: 1, verdict: 2, payload: 10 } as const;
+const QUEUED = { header: 1, verdict: 2, link: 5, bridgePort: 7, payload: 10 } as const;
 const LOG = { command: 1, copy: 2, threshold: 5 } as const;
 const LOGGED = { payload: 9, prefix: 10 } as const;
 const RULE = { table: 1, chain: 2, expressions: 4 } as const;
@@ -34,10 +33,12 @@ const BYPASS = 1;
 const FAIL_OPEN = 1;
 /** Spares the kernel from splitting offloaded packets and computing their checksums. */
 const KEEP_OFFLOADS = 4;
-const COPY_WHOLE_PACKETS = Buffer.of(0, 0, 0xff, 0xff, 2, 0);
+const COPY_PACKET = 2;
+const WHOLE_PACKET = 0xffff;
 
 export type SeenPacket =
-  | { readonly kind: "held"; readonly bytes: Buffer; readonly id: number }
+  /** `port` is the index of the bridge port or interface at which it arrived, or 0. */
+  | { readonly kind: "held"; readonly bytes: Buffer; readonly id: number; readonly port: number }
   | { readonly kind: "copy"; readonly bytes: Buffer; readonly prefix: string };
 
 export function decodePacket(message: Buffer): SeenPacket | undefined {
@@ -45,16 +46,18 @@ export function decodePacket(message: Buffer): SeenPacket | undefined {
   if (type !== TYPES.queued && type !== TYPES.logged) return undefined;
   const values = attributesOf(message);
   const bytes = values[type === TYPES.queued ? QUEUED.payload : LOGGED.payload] ?? Buffer.alloc(0);
-  return type === TYPES.queued
-    ? { kind: "held", bytes, id: values[QUEUED.header]?.readUInt32BE(0) ?? 0 }
-    : { kind: "copy", bytes, prefix: readString(values[LOGGED.prefix]) };
+  if (type === TYPES.logged)
+    return { kind: "copy", bytes, prefix: readString(values[LOGGED.prefix]) };
+  const port = readNumber(values[QUEUED.bridgePort] ?? values[QUEUED.link]);
+  return { kind: "held", bytes, id: values[QUEUED.header]?.readUInt32BE(0) ?? 0, port };
 }
 
-export function bindQueue(resource: number): Buffer {
+/** A packet goes on unseen while `length` others wait. */
+export function bindQueue(resource: number, length: number, copied = WHOLE_PACKET): Buffer {
   return encodeNetfilterMessage({ type: TYPES.configureQueue, flags: FLAG.acknowledge, resource }, [
     encodeAttribute(QUEUE.command, Buffer.of(BIND, 0, 0, 0)),
-    encodeAttribute(QUEUE.copy, COPY_WHOLE_PACKETS),
-    encodeAttribute(QUEUE.length, encodeNumbers(MAX_QUEUED_PACKETS)),
+    encodeAttribute(QUEUE.copy, copyMode(copied)),
+    encodeAttribute(QUEUE.length, encodeNumbers(length)),
     encodeAttribute(QUEUE.mask, encodeNumbers(FAIL_OPEN | KEEP_OFFLOADS)),
     encodeAttribute(QUEUE.flags, encodeNumbers(FAIL_OPEN | KEEP_OFFLOADS)),
   ]);
@@ -64,9 +67,13 @@ export function bindQueue(resource: number): Buffer {
 export function bindLogGroup(resource: number): Buffer {
   return encodeNetfilterMessage({ type: TYPES.configureLog, flags: FLAG.acknowledge, resource }, [
     encodeAttribute(LOG.command, Buffer.of(BIND)),
-    encodeAttribute(LOG.copy, COPY_WHOLE_PACKETS),
+    encodeAttribute(LOG.copy, copyMode(WHOLE_PACKET)),
     encodeAttribute(LOG.threshold, encodeNumbers(1)),
   ]);
+}
+
+function copyMode(bytes: number): Buffer {
+  return Buffer.concat([encodeNumbers(bytes), Buffer.of(COPY_PACKET, 0)]);
 }
 
 export function releaseUpTo(resource: number, id: number): Buffer {
@@ -75,16 +82,16 @@ export function releaseUpTo(resource: number, id: number): Buffer {
   ]);
 }
 
-/** Releases one packet with other contents. */
-export function releaseAs(resource: number, id: number, packet: Buffer): Buffer {
+/** Releases one packet, with other contents if they are given. */
+export function release(resource: number, id: number, contents?: Buffer): Buffer {
   return encodeNetfilterMessage({ type: TYPES.verdict, resource }, [
     encodeAttribute(QUEUED.verdict, encodeNumbers(ACCEPT, id)),
-    encodeAttribute(QUEUED.payload, packet),
+    ...(contents ? [encodeAttribute(QUEUED.payload, contents)] : []),
   ]);
 }
 
 /** The kernel refuses these messages if the queue belongs to another socket. */
-export function queueFallbacks(resource: number): Omit<RelayOptions, "netns"> {
+export function queueFallbacks(resource: number): Record<"onSilence" | "onExit", Buffer> {
   // Ids wrap around, and a verdict covers the half before its id.
   const releaseAll = [2 ** 31 - 1, 2 ** 32 - 1, 2 ** 31 - 1].map((id) => releaseUpTo(resource, id));
   // A queue without room lets every packet pass.

@@ -1,0 +1,20 @@
+# listen FILE: appends "PORT TEXT" for each datagram at the UDP ports 7000 and 7001.
+# send ADDRESS TEXT [COUNT]: sends to both ports, and ends at once.
+# forge ADDRESS SOURCE: sends to port 7001 from another address, again and again.
+my ($mode, $target, $text, $count) = @ARGV;
+sub ip { pack("C4", split /\./, shift) }
+sub place { pack("S n a4 x8", 2, $_[1], ip($_[0])) }
+if ($mode eq "listen") {
+  my $port = fork() ? 7000 : 7001;
+  socket(my $socket, 2, 2, 0) or die $!;
+  bind($socket, place("0.0.0.0", $port)) or die $!;
+  open(my $log, ">>", $target) or die $!;
+  while (recv($socket, my $data, 99, 0)) { syswrite($log, "$port $data\n") }
+} elsif ($mode eq "send") {
+  socket(my $socket, 2, 2, 0) or die $!;
+  for (1 .. $count // 1) { send($socket, $text, 0, place($target, $_)) for 7001, 7000 }
+} else {
+  socket(my $socket, 2, 3, 255) or die $!;
+  my $packet = pack("C2 n3 C2 n a4 a4 n4 a*", 0x45, 0, 0, 0, 0, 64, 17, 0, ip($text), ip($target), 9, 7001, 14, 0, "forged");
+  while (1) { send($socket, $packet, 0, place($target, 0)); select(undef, undef, undef, 0.05) }
+}

@@ -23,7 +23,7 @@ mode: enforced
 kind: Ruleset
 name: db
 scope: compose/service=db
-rules: [{ peers: [{ workloads: compose/project=shop }], entries: [udp/7000, tcp/80] }]
+rules: [{ peers: [{ workloads: compose/project=shop }], entries: [udp/7000, udp/7002, tcp/80] }]
 `;
 
 /** Without an argument, it echoes. With an address, it calls every 5 ms, and prints the time to the first answer. */
@@ -52,6 +52,11 @@ socket(my $socket, 2, 1, 0) or die $!;
 my $isAnswered = connect($socket, pack("S n C4 x8", 2, 80, split /\\./, $ARGV[0]))
   && syswrite($socket, "GET / HTTP/1.0\\r\\n\\r\\n") && sysread($socket, my $data, 1);
 printf "%.0f", $isAnswered ? (now() - $start) * 1000 : -1;
+`;
+
+/** Sends one datagram, and ends at once. */
+const SENDER = `socket(my $socket, 2, 2, 0) or die $!;
+send($socket, "1", 0, pack("S n C4 x8", 2, 7002, split /\\./, $ARGV[0]));
 `;
 
 /** Runs the jobs, and reports the time of each from its command to its end. */
@@ -88,6 +93,7 @@ export async function bench(): Promise<void> {
   await using host = await ContainerHost.start(fleet, 1, DockerEngine);
   const { engine, directory } = host;
   await writeFile(`${directory}/job.pl`, JOB);
+  await writeFile(`${directory}/send.pl`, SENDER);
   await writeFile(`${directory}/call.pl`, PROGRAM);
   await engine.sh(`mkdir ${directory}/image; cp ${directory}/*.pl ${directory}/image
     ${imageScript("call", `${directory}/image`, ["perl", "busybox"])}; docker network create shop`);
@@ -113,6 +119,19 @@ export async function bench(): Promise<void> {
   await fleet.ringwall("apply -f - --wait=90", DOCUMENTS);
   await fleet.shows("get workloads compose/project=shop", /2 synced/);
   await measureJobs("60 jobs, enforced", runJob);
+  // Nothing listens at that port, so the kernel counts each datagram.
+  const arrived = async () =>
+    Number(
+      /^Udp: \d+ (\d+)/m.exec(await engine.sh("docker exec db busybox cat /proc/net/snmp"))?.[1],
+    );
+  const before = await arrived();
+  for (let job = 0; job < JOBS.count; job++) await run("--rm", "job", `perl /send.pl ${db}`);
+  report({
+    bench: "containers",
+    case: "60 jobs that end right after one datagram",
+    arrived: (await arrived()) - before,
+    load: loadavg()[0] ?? 0,
+  });
   await run("--rm", "web", `perl /call.pl ${db}`);
 
   const cases = {

@@ -31,18 +31,23 @@ interface Held {
 interface Newcomer extends Sender {
   readonly sinceMs: number;
   packets: readonly Held[];
-  registeredMs?: number;
+  /** When its peers count as knowing it. Undefined until it has rules. */
+  knownAtMs?: number;
   asksAtMs: number;
 }
 
 /** Further packets meet the rules at once. */
 const LIMITS = { packets: 1024, packetsOfPort: 128, copiedBytes: 128 };
-/** A packet waits at most this long, and so does a listed container. */
-const HOLD_MS = 3000;
-/** A port that no container turns out to have is held for this long. */
-const UNLISTED_MS = 30_000;
-/** The time that the policies of a container's peers get after its own. */
-const PEERS_MS = 500;
+/** A packet waits at most this long. */
+const HOLD_MS = 10_000;
+/** A port whose container has no rules is held for this long. */
+const WITHOUT_RULES_MS = 30_000;
+/** How long a container with rules waits for its peers to know its address. The control plane may be down. */
+const WAITS: Partial<Record<Stage, number>> = {
+  unregistered: 3000,
+  registered: 500,
+  unfiltered: 0,
+};
 const ASK_MS = { first: 50, again: 250 };
 const REVIEW_MS = 25;
 
@@ -202,15 +207,17 @@ export class FirstPackets {
   #reviewPort(newcomer: Newcomer, nowMs: number): void {
     const { port, address, sinceMs, packets } = newcomer;
     const rules = this.#isPaused ? undefined : this.#rules;
-    const stage: Stage | undefined = rules?.stageOf(port, address);
-    if (stage === "registered") newcomer.registeredMs ??= nowMs;
-    const hasRules = stage !== undefined && stage !== "unlisted" && stage !== "waiting";
-    const isKnown = stage === "unfiltered" || nowMs - (newcomer.registeredMs ?? nowMs) >= PEERS_MS;
+    const stage = rules?.stageOf(port, address);
+    const waitMs = stage && WAITS[stage];
+    if (waitMs !== undefined)
+      newcomer.knownAtMs = Math.min(newcomer.knownAtMs ?? Infinity, nowMs + waitMs);
+    const isKnown = nowMs >= (newcomer.knownAtMs ?? Infinity);
     const isDue = (packet: Held): boolean => {
       if (nowMs - packet.sinceMs >= HOLD_MS || stage === "unfiltered") return true;
-      if (rules === undefined || !hasRules) return false;
+      if (rules === undefined || stage === "unlisted") return false;
       packet.need ??= rules.needOf(packet.bytes);
-      return packet.need === "nothing" || (packet.need === "peers" && isKnown);
+      if (stage === "waiting") return packet.need === "binding";
+      return packet.need === "peers" ? isKnown : packet.need !== "guests";
     };
     const due = packets.filter(isDue);
     newcomer.packets = packets.filter((packet) => !due.includes(packet));
@@ -219,8 +226,7 @@ export class FirstPackets {
       newcomer.asksAtMs = nowMs + ASK_MS.again;
       this.#options.unlisted?.({ port, address });
     }
-    const limitMs = stage === undefined || stage === "unlisted" ? UNLISTED_MS : HOLD_MS;
-    const isOver = isKnown || nowMs - sinceMs >= limitMs;
+    const isOver = isKnown || nowMs - sinceMs >= WITHOUT_RULES_MS;
     if (isOver && !this.#started.has(port)) this.#started = new Set([...this.#started, port]);
     if (isOver && newcomer.packets.length === 0) this.#newcomers.delete(port);
   }

@@ -21,12 +21,13 @@ import { guestConnectionRules } from "../table/guest-connections.ts";
 export type Stage = "unlisted" | "waiting" | "unregistered" | "registered" | "unfiltered";
 
 /**
- * What a packet from a container with rules needs:
- * - `nothing`: later rules will hardly differ for it.
+ * What a packet from a listed container needs:
+ * - `binding`: no more, because it belongs to a connection that another has opened.
+ * - `policy`: its own rules. Later ones will hardly differ for it.
  * - `guests`: the rules of this host's guests deny it so far.
  * - `peers`: rules that this table cannot see may still lack its source.
  */
-export type Need = "nothing" | "guests" | "peers";
+export type Need = "binding" | "policy" | "guests" | "peers";
 
 /** Judges by one installed table. */
 export class Readiness {
@@ -76,21 +77,19 @@ export class Readiness {
     const [caller, callee] = [readAddress(bytes, "source"), readAddress(bytes, "destination")];
     const packet = readPacket(bytes);
     // Only the first segment of a connection has no acknowledgement.
-    if (packet?.tcp?.isAck) return "nothing";
+    if (packet?.tcp?.isAck) return "binding";
     if (!this.#table.bindings.has(callee)) {
       const isLookup = packet?.ports.destination === 53 && this.#isAtResolver(callee);
       const showsOnlyHost = this.#isMasqueraded(caller) && !this.#isNear(callee);
-      return isLookup || showsOnlyHost ? "nothing" : "peers";
+      return isLookup || showsOnlyHost ? "policy" : "peers";
     }
     if (packet === undefined) return "peers";
     const { tcp, ports } = packet;
     const protocol = tcp ? L4.tcp : L4.udp;
-    if (this.#allows(protocol, caller, callee, ports.destination)) return "nothing";
+    if (this.#allows(protocol, caller, callee, ports.destination)) return "policy";
     // A client's port is nearly always the higher one.
     const mayBeReply = !tcp && ports.source < ports.destination;
-    return mayBeReply && this.#allows(protocol, callee, caller, ports.source)
-      ? "nothing"
-      : "guests";
+    return mayBeReply && this.#allows(protocol, callee, caller, ports.source) ? "policy" : "guests";
   }
 
   #allows(protocol: number, caller: string, callee: string, port: number): boolean {

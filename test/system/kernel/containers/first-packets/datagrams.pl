@@ -1,7 +1,8 @@
 # listen FILE: appends "PORT TEXT" for each datagram at the UDP ports 7000 and 7001.
-# send ADDRESS TEXT [COUNT]: sends to both ports, and ends at once.
+# send ADDRESS TEXT FILE SECONDS: sends once to both ports, and waits that long for FILE to show it.
+# flood ADDRESS: sends 10,000 datagrams.
 # forge ADDRESS SOURCE: sends to port 7001 from another address, again and again.
-my ($mode, $target, $text, $count) = @ARGV;
+my ($mode, $target, $text, $file, $seconds) = @ARGV;
 sub ip { pack("C4", split /\./, shift) }
 sub place { pack("S n a4 x8", 2, $_[1], ip($_[0])) }
 if ($mode eq "listen") {
@@ -12,7 +13,15 @@ if ($mode eq "listen") {
   while (recv($socket, my $data, 99, 0)) { syswrite($log, "$port $data\n") }
 } elsif ($mode eq "send") {
   socket(my $socket, 2, 2, 0) or die $!;
-  for (1 .. $count // 1) { send($socket, $text, 0, place($target, $_)) for 7001, 7000 }
+  send($socket, $text, 0, place($target, $_)) for 7001, 7000;
+  for (1 .. $seconds * 50) {
+    open(my $log, "<", $file) or die $!;
+    last if grep { $_ eq "7000 $text\n" } <$log>;
+    select(undef, undef, undef, 0.02);
+  }
+} elsif ($mode eq "flood") {
+  socket(my $socket, 2, 2, 0) or die $!;
+  send($socket, "flood", 0, place($target, 7000)) for 1 .. 10_000;
 } else {
   socket(my $socket, 2, 3, 255) or die $!;
   my $packet = pack("C2 n3 C2 n a4 a4 n4 a*", 0x45, 0, 0, 0, 0, 64, 17, 0, ip($text), ip($target), 9, 7001, 14, 0, "forged");

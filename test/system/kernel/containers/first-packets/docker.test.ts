@@ -6,6 +6,6 @@ kernelSuite("new containers and builds on Docker", () =>
   firstPacketSteps({
     engine: DockerEngine,
     builder: "DOCKER_BUILDKIT=0 docker build",
-    listsEarly: true,
+    jobs: 100,
   }),
 );

@@ -6,6 +6,6 @@ kernelSuite("new containers and builds on the newest Podman", () =>
   firstPacketSteps({
     engine: NEWEST_PODMAN,
     builder: "podman build --ulimit nofile=1024:1024 --ulimit nproc=1024:1024",
-    listsEarly: false,
+    jobs: 20,
   }),
 );

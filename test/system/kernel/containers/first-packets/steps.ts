@@ -38,12 +38,12 @@ export interface Variant {
   readonly engine: EngineType;
   /** The command that builds an image. The engine lists only the classic builder's steps. */
   readonly builder: string;
-  /** True if the engine names a container's address before it starts the container. */
-  readonly listsEarly: boolean;
+  /** The number of short jobs. */
+  readonly jobs: number;
 }
 
 /** Defines the tests of new containers and image builds for one engine. */
-export function firstPacketSteps({ engine, builder, listsEarly }: Variant): void {
+export function firstPacketSteps({ engine, builder, jobs }: Variant): void {
   chained();
   let fleet: RouteFleet;
   let host: ContainerHost;
@@ -54,11 +54,11 @@ export function firstPacketSteps({ engine, builder, listsEarly }: Variant): void
     `--label com.docker.compose.project=shop --label com.docker.compose.service=${service}`;
   const run = (flags: string, command: string) =>
     host.engine.sh(`docker run -v ${host.directory}/seen:/seen ${flags} peer ${command}`);
-  /** Without early listing, the packets wait only while the job has a network. */
-  const send = (text: string, staysOn = !listsEarly) =>
-    `sh -c 'perl /datagrams.pl send ${DB} ${text}${staysOn ? "; busybox sleep 4" : ""}'`;
-  const job = (text: string, staysOn?: boolean) =>
-    run(`--rm --network shop ${labels("job")}`, send(text, staysOn));
+  /** Sends, and ends once the datagram to port 7000 has arrived, or after `seconds`. */
+  const send = (text: string, seconds = 60, [to, log] = [DB, "db"]) =>
+    `perl /datagrams.pl send ${to} ${text} /seen/${log} ${seconds}`;
+  const job = (text: string, seconds?: number) =>
+    run(`--rm --network shop ${labels("job")}`, send(text, seconds));
   const arrivals = async (file = "db") =>
     (await readFile(join(host.directory, "seen", file), "utf8")).split("\n").slice(0, -1);
   const untilArrived = (line: string, file?: string) =>
@@ -120,7 +120,7 @@ export function firstPacketSteps({ engine, builder, listsEarly }: Variant): void
 
   step("a job's first datagrams wait until the engine has listed it", async () => {
     await host.follower?.whileFrozen(async () => {
-      await run(`-d --rm --network shop ${labels("job")}`, send("held", true));
+      await run(`-d --rm --network shop ${labels("job")}`, send("held"));
       const queued = async () => Number((await host.sh(`cat ${QUEUES}`)).trim().split(/ +/)[2]);
       await eventually("both wait", queued, (count) => count === 2, DEADLINE_MS);
       expect(await arrivals()).toEqual([]);
@@ -129,23 +129,21 @@ export function firstPacketSteps({ engine, builder, listsEarly }: Variant): void
     await expectBystanders();
   });
 
-  step("of 100 short jobs, every allowed datagram arrives, and no denied one", async () => {
-    const names = Array.from({ length: listsEarly ? 100 : 12 }, (_, number) => `job-${number}`);
+  step(`of ${jobs} short jobs, every allowed datagram arrives, and no denied one`, async () => {
+    const names = Array.from({ length: jobs }, (_, number) => `job-${number}`);
     const left = [...names];
     const work = async () => {
       for (let name = left.shift(); name !== undefined; name = left.shift()) await job(name);
     };
     await Promise.all([work(), work()]);
-    await job("last", true);
-    await untilArrived("7000 last");
-    const expected = ["held", ...names, "last"].map((name) => `7000 ${name}`);
+    const expected = ["held", ...names].map((name) => `7000 ${name}`);
     expect((await arrivals()).sort()).toEqual(expected.sort());
     await expectBystanders();
   });
 
   step("a job that is not admitted loses nothing either, and gains nothing", async () => {
     const before = await arrivals();
-    const both = `sh -c 'for to in ${DB} ${OUTSIDE}; do perl /datagrams.pl send $to guest; done; busybox sleep 4'`;
+    const both = `sh -c '${send("guest", 0)}; ${send("guest", 60, [OUTSIDE, "outside"])}'`;
     await run("--rm --network shop", both);
     await untilArrived("7000 guest", "outside");
     expect(await arrivals()).toEqual(before);
@@ -153,7 +151,7 @@ export function firstPacketSteps({ engine, builder, listsEarly }: Variant): void
 
   step("a flood takes a bounded share of the queue", async () => {
     await host.follower?.whileFrozen(async () => {
-      const flood = `sh -c 'perl /datagrams.pl send ${DB} flood 5000; echo > /seen/flooded; busybox sleep 9'`;
+      const flood = `sh -c 'perl /datagrams.pl flood ${DB}; echo > /seen/flooded; busybox sleep 99'`;
       await run(`-d --name flood --network shop ${labels("web")}`, flood);
       await eventually(
         "the flood ends",
@@ -164,7 +162,7 @@ export function firstPacketSteps({ engine, builder, listsEarly }: Variant): void
       const queued = async () => Number((await host.sh(`cat ${QUEUES}`)).trim().split(/ +/)[2]);
       await eventually("the rest has met the rules", queued, (count) => count <= 128, DEADLINE_MS);
     });
-    await job("beside", true);
+    await job("beside");
     await untilArrived("7000 beside");
     await host.engine.sh("docker rm --force flood");
     expect((await arrivals()).join()).not.toContain("flood");
@@ -184,7 +182,7 @@ export function firstPacketSteps({ engine, builder, listsEarly }: Variant): void
     const forge = [1, 2, 3, 4, 50].map(
       (offset) => `perl /datagrams.pl forge ${OUTSIDE} ${near(offset)} &`,
     );
-    const forger = `sh -c '${forge.join(" ")} perl /datagrams.pl send ${OUTSIDE} vault; busybox sleep 5'`;
+    const forger = `sh -c '${forge.join(" ")} ${send("vault", 5, [OUTSIDE, "outside"])}'`;
     const before = await arrivals("outside");
     for (let round = 0; round < 3; round++)
       await Promise.all([run(`--rm --cap-add NET_RAW ${labels("vault")}`, forger), build()]);
@@ -194,7 +192,7 @@ export function firstPacketSteps({ engine, builder, listsEarly }: Variant): void
   step("without an agent, a new container and a build are closed", async () => {
     const before = await arrivals();
     await host.agent.crash();
-    await job("orphan", true);
+    await job("orphan", 3);
     await writeFile(
       `${host.directory}/build/Dockerfile`,
       `FROM peer\nRUN busybox timeout 3 wget -Y off -qO- http://${OUTSIDE}\n`,
@@ -204,7 +202,7 @@ export function firstPacketSteps({ engine, builder, listsEarly }: Variant): void
     await expectBystanders();
     host.startAgent();
     await fleet.synced(["hv-1", "shop_db_hv-1"]);
-    await job("again", true);
+    await job("again");
     await untilArrived("7000 again");
   });
 }

@@ -2,6 +2,7 @@ import { readFile } from "node:fs/promises";
 import { eventually } from "@ringwall/testkit";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { runBootUnit } from "../../resilience/faults/boot-unit.ts";
+import { frame, SEND_FRAMES, udp } from "../../support/kernel/frames.ts";
 import { type Call, expectCalls, Hypervisors, OUTSIDE } from "../../support/kernel/hypervisor.ts";
 import type { Host } from "../../support/lab/host.ts";
 import { DEADLINE_MS } from "../../support/lab/lab.ts";
@@ -149,6 +150,26 @@ kernelSuite("an enforced VM", () => {
     await expectClosedAt("10.1.5.57", NEIGHBOUR.address);
     await lab.shows("get workloads db-1", /DEGRADED/);
     await expectAtHome(ON_LAN);
+  });
+
+  step("is not SYNCED there while it may be a machine with a new MAC address", async () => {
+    await lab.plug(db, { ...ON_LAN, address: "10.1.5.57", mac: macOf(13) });
+    await lab.shows("get workloads db-1 --json", /DEGRADED.*may be the open machine/s);
+    await expectAtHome(ON_LAN);
+  });
+
+  step("is not SYNCED while a VLAN tag keeps its frames from the rules", async () => {
+    const tagged = frame(
+      DB.mac,
+      macOf(21),
+      udp(ON_LAN.address, NEIGHBOUR.address, [9, 9], ""),
+      [7],
+    );
+    const index = (await db.sh("cat /sys/class/net/nic/ifindex")).trim();
+    await db.run("perl", "-e", SEND_FRAMES, index, tagged.toString("hex"));
+    await lab.shows("get workloads db-1 --json", /DEGRADED.*VLAN tag/s);
+    await one.sh("sysctl -qw net.bridge.bridge-nf-filter-vlan-tagged=1");
+    await lab.synced(["db-1"]);
   });
 
   step("can be called from the host that it will move to", async () => {

@@ -1,4 +1,9 @@
-import { forgetListings, listLinks, type NetworkReader } from "@ringwall/host-network";
+import {
+  forgetListings,
+  listLinks,
+  type NetworkReader,
+  type ReadHostFile,
+} from "@ringwall/host-network";
 import type { NftLister } from "@ringwall/nftables";
 import { GuestGapKind, type SourceDrops } from "@ringwall/wire";
 import type { GuestSurvey } from "../guest-survey.ts";
@@ -7,7 +12,7 @@ import { findHairpinProblem } from "../routes/hairpin.ts";
 import type { SourceChecks } from "../sources/source-checks.ts";
 import { type CompiledTable, isEnforcing } from "../table/compile-table.ts";
 import type { AddressGaps } from "./address-gap.ts";
-import { DETACHED, findLinkGaps } from "./link-gaps.ts";
+import { DETACHED, findLinkGaps, TAGGED } from "./link-gaps.ts";
 import { LISTED_CONTAINER } from "./listed-containers.ts";
 import type { Locality } from "./local-addresses.ts";
 import type { MasqueradeFinder } from "./masquerade-finder.ts";
@@ -19,6 +24,7 @@ interface KernelSurveyDeps {
   /** That of the guests' table. */
   readonly lister: NftLister;
   readonly network: NetworkReader;
+  readonly read: ReadHostFile;
   readonly masquerades: MasqueradeFinder;
   readonly ports: PortGuard;
   readonly sources: SourceChecks;
@@ -70,6 +76,7 @@ export class KernelSurvey implements GuestSurvey {
     return new Map([
       ...proxied.map((address) => [address, LISTED_CONTAINER] as const),
       ...[...ports.gaps].map(([address, detail]) => [address, { kind, detail }] as const),
+      ...(await this.#findUnfiltered(ports.tagged)).map((address) => [address, TAGGED] as const),
       ...gaps,
     ]);
   }
@@ -117,5 +124,11 @@ export class KernelSurvey implements GuestSurvey {
     const { table, sources, lister, ports } = this.#deps;
     const source = table()?.source;
     return source && isEnforcing(source) ? sources.findDrops(source, lister, ports) : [];
+  }
+
+  async #findUnfiltered(tagged: readonly string[]): Promise<readonly string[]> {
+    if (tagged.length === 0) return [];
+    const setting = await this.#deps.read("/proc/sys/net/bridge/bridge-nf-filter-vlan-tagged");
+    return setting?.trim() === "1" ? [] : tagged;
   }
 }

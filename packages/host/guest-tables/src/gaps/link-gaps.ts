@@ -38,6 +38,13 @@ export const DETACHED: AddressGap = {
   detail: `not found on a bridge or routed link of its host; macvlan, ipvlan, SR-IOV and Open vSwitch skip nftables: ${FIX}, or list it as [] if it is not running`,
 };
 
+/** The gap of an address whose frames have a VLAN tag that keeps them from br_netfilter. */
+export const TAGGED: AddressGap = {
+  kind: GuestGapKind.BRIDGE_BYPASS,
+  detail:
+    "its frames have a VLAN tag, and skip nftables: set net.bridge.bridge-nf-filter-vlan-tagged=1",
+};
+
 /** Returns the gap of each address that has one. */
 export function findLinkGaps(
   guests: ReadonlyMap<string, Guest>,

@@ -24,7 +24,8 @@ const SOURCES: Readonly<Record<"arp" | Family, SourceField>> = {
   ip6: { family: "ip6", match: "meta protocol ip6", field: "ip6 saddr" },
 };
 
-const TAGS = "{ 0x8100, 0x88a8 }";
+/** The EtherTypes of VLAN tags. */
+export const TAGS = "{ 0x8100, 0x88a8 }";
 const VLAN_ID = "@ll,116,12";
 /** The target of a neighbour advertisement. nft has a name for it only from 1.0.8 on. */
 const TARGET = "@th,64,128";

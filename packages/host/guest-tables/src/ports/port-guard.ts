@@ -34,6 +34,7 @@ import {
   type PortTable,
   portsOf,
   SHARED_PORTS,
+  TAGGED_PORTS,
 } from "./port-table.ts";
 
 export interface PortGuardOptions {
@@ -143,6 +144,12 @@ export class PortGuard {
     const listed = this.#table.listed.find((each) => each.address === address);
     const ports = listed === undefined ? [] : learnedPorts(this.#learned, portsOf(listed));
     return this.#links?.find(({ index, bridge }) => bridge && ports.includes(index));
+  }
+
+  /** The bound addresses whose frames have lately had a VLAN tag. */
+  get tagged(): readonly string[] {
+    const ports = learnedPorts(this.#learned, TAGGED_PORTS);
+    return this.placements.flatMap(({ address, port }) => (ports.includes(port) ? address : []));
   }
 
   /** True if the kernel takes a table of the bridge family. Rejects if nft cannot run. */

@@ -21,7 +21,7 @@ import { DROP_COUNTERS } from "../sources/drop-counters.ts";
 import type { Bindings } from "../table/bindings.ts";
 import { GROUP_FRAME, type ListedAddress, listedAddresses, TO_HOST_MARK } from "../table/marks.ts";
 import { NO_VM_PARTS, type VmRules, vmParts } from "../vms/vm-rules.ts";
-import { bindingChains, CHECK_SOURCE_RULE, OWN_SOURCE_RULES } from "./binding-chains.ts";
+import { bindingChains, CHECK_SOURCE_RULE, OWN_SOURCE_RULES, TAGS } from "./binding-chains.ts";
 import {
   BOUND_SETS,
   CLAIMS,
@@ -66,11 +66,15 @@ export const SHARED_PORTS = "shared";
 /** The set of ports on which a machine has announced a listed address, or any assigned IPv4 address. */
 export const IDENTIFIED_PORTS = "identified";
 
+/** The set of ports whose frames from a bound address have had a VLAN tag on the bridge in the last hour. */
+export const TAGGED_PORTS = "tagged";
+
 /** Every key starts with a port. */
 const COMMON_SETS = [
   learnedSet("stations", SENDER, MAX_ELEMENTS),
   learnedSet(IDENTIFIED_PORTS, "iif", MAX_ELEMENTS),
   learnedSet("aliases", "iif . ip saddr", MAX_ELEMENTS, "1h"),
+  learnedSet(TAGGED_PORTS, "iif", MAX_ELEMENTS, "1h"),
   learnedSet("active", "iif", MAX_ELEMENTS, "5m"),
   learnedSet("first_senders", SENDER, MAX_ELEMENTS, "5m"),
   learnedSet(SHARED_PORTS, "iif", MAX_ELEMENTS, "5m"),
@@ -244,8 +248,16 @@ function inboundChains(
       `${GROUP_FRAME} goto to_group comment "group"`,
       ...stationRules(RECEIVER, closed, "unlisted_destination"),
     ]),
+    regularChain(
+      "note_tagged",
+      FAMILIES.map(
+        (family) =>
+          `meta protocol ${family} ${family} saddr @${BOUND_SETS[family]} update @${TAGGED_PORTS} { iif } comment "VLAN"`,
+      ),
+    ),
     // After br_netfilter (-1), so that other programs' forward rules never see the mark.
     baseChain("forward", { hook: "forward", priority: 200 }, [
+      `ether type ${TAGS} jump note_tagged comment "VLAN"`,
       ...toVms,
       ...pinned,
       ...open.forward,

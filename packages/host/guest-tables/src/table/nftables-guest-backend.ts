@@ -140,6 +140,7 @@ export class NftablesGuestBackend implements GuestBackend {
       table: () => this.#table,
       lister: this.#driver.lister,
       network,
+      read,
       masquerades,
       ports: this.#ports,
       sources: this.#sources,

@@ -1,4 +1,4 @@
-/** Follows the VMs of the guests file by their MAC addresses, and tells them from their unlisted neighbours (ADR 54). */
+/** Follows the VMs of the guests file by their MAC addresses, and tells them from their unlisted neighbours (ADR 56). */
 import { isDeepStrictEqual } from "node:util";
 import { normalizeCidr, prefixMatcher } from "@ringwall/addresses";
 import {
@@ -105,7 +105,7 @@ export class VmTracker {
       const mayBeVm = bridges.get(port.master ?? "")?.ports.includes(port.index) === false;
       return !placed.has(port) && (mayBeVm || macsAt(port).some((mac) => homes.has(mac)));
     });
-    this.gaps = findGaps(closedVms, closed, sight, macsAt);
+    this.gaps = findGaps(closedVms, closed, bridges, sight, macsAt);
     const indexes = (links: readonly Link[]) => links.map(({ index }) => index);
     const open = guarded.length === 0 ? [] : ports.filter((port) => !closed.includes(port));
     return {
@@ -256,6 +256,7 @@ function privateSubnets(
 function findGaps(
   closedVms: readonly Vm[],
   closed: readonly Link[],
+  guarded: VmMemory["bridges"],
   { host, placements }: VmSight,
   macsAt: MacsAt,
 ): Map<string, string> {
@@ -281,10 +282,10 @@ function findGaps(
         address,
         `${silent}, so the new machine at port ${newcomer.name} is closed, because it may be the guest: ${fix}`,
       );
-    else if (open !== undefined && macs.length === 0)
+    else if (open !== undefined && (macs.length === 0 || !guarded.has(open.master ?? "")))
       gaps.set(
         address,
-        `${address} has never answered, so the guest may be the open machine at port ${open.name}: ${fix}`,
+        `${silent}, so the guest may be the open machine at port ${open.name}: ${fix}`,
       );
   }
   return gaps;

@@ -106,7 +106,7 @@ function onUserNetwork({ name, v4, v6, port }: Place): Cases {
 }
 
 /** These start containers, which is slow, so they leave out the networks that differ only by their bridge's name. */
-function withEngine({ name, b: address, enforced }: Place, { kind, builders }: Variant): Cases {
+function withEngine({ name, b: address }: Place, { kind, builders }: Variant): Cases {
   const a = `${name}-a`;
   const buildHere = build(builders.classic ?? builders.Buildah ?? "", `--network ${name}`);
   const remove = `docker rm --force ${kind === "Podman" ? "--time 0" : ""}`;
@@ -117,8 +117,7 @@ function withEngine({ name, b: address, enforced }: Place, { kind, builders }: V
         docker network connect ${name} $ID; docker exec $ID $GET http://${address}
         docker network disconnect ${name} $ID; docker exec $ID $GET http://${WAN.outside}`,
     },
-    // Podman does not list a build's container, so it cannot be told from an enforced one that is starting.
-    "a build": kind === "Podman" && enforced ? denied(buildHere) : buildHere,
+    "a build": buildHere,
   };
 }
 

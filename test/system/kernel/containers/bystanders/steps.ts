@@ -112,25 +112,21 @@ export function bystanderSteps(variant: Variant): void {
     withUfwOn(() => expectResults(closing("ringwall", ufwBaseline), calls)),
   );
 
-  step(
-    "an enforced container on the default network closes unlisted builds, unless they use the host's",
-    async () => {
-      await busy.host.engine.sh(
-        "docker run -d --label ringwall.io/guest=shop peer perl /serve.pl vault",
-      );
-      await busy.fleet.shows("get workloads compose/project=shop", /5 workloads, 5 synced/);
-      const tried: Record<string, Case> = Object.fromEntries(
-        Object.entries(cases).filter(([title]) => /^(bridge|podman):/.test(title)),
-      );
-      const expected = { ...baseline };
-      for (const [name, builder] of Object.entries(variant.builders)) {
-        tried[name] = build(builder);
-        // Only the classic builder's steps are containers that the engine lists.
-        expected[name] = name === "classic" ? "open" : "closed";
-        tried[`${name} in the host's network`] = build(builder, "--network=host");
-        expected[`${name} in the host's network`] = "open";
-      }
-      await expectResults(expected, tried);
-    },
-  );
+  step("an enforced container on the default network leaves builds their network", async () => {
+    await busy.host.engine.sh(
+      "docker run -d --label ringwall.io/guest=shop peer perl /serve.pl vault",
+    );
+    await busy.fleet.shows("get workloads compose/project=shop", /5 workloads, 5 synced/);
+    const tried: Record<string, Case> = Object.fromEntries(
+      Object.entries(cases).filter(([title]) => /^(bridge|podman):/.test(title)),
+    );
+    const expected = { ...baseline };
+    for (const [name, builder] of Object.entries(variant.builders)) {
+      tried[name] = build(builder);
+      expected[name] = "open";
+      tried[`${name} in the host's network`] = build(builder, "--network=host");
+      expected[`${name} in the host's network`] = "open";
+    }
+    await expectResults(expected, tried);
+  });
 }

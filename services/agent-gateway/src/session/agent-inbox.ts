@@ -280,13 +280,15 @@ export class AgentInbox {
     switch (body.case) {
       case "inventory": {
         const { addresses, services, annotations, check, describedServices } = body.value;
-        const { annotationProblem } = body.value;
+        const { annotationProblem, localAddresses, undecidedAddresses } = body.value;
         const instance = logs.registry.guests.get(guest.agent.workload)?.instance ?? "";
         // An agent that has restarted does not know the instance of a pod that stopped meanwhile.
         if (body.value.instance === instance || addresses.length === 0) {
           const serving =
             services.length > 0 ? { services, annotations, check } : { describedServices };
-          const report = { addresses, instance, ...serving, annotationProblem };
+          // A pod's cluster assigns each address once.
+          const locality = instance === "" && { localAddresses, undecidedAddresses };
+          const report = { addresses, instance, ...serving, ...locality, annotationProblem };
           reports.add(guest, create(InventoryReportSchema, report));
         }
         return;

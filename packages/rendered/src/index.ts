@@ -31,6 +31,7 @@ export * from "./decide/index.ts";
 export { describe, describeChanges } from "./describe.ts";
 export { delta, diff } from "./diff.ts";
 export { bodyDigest, bodyDigestBytes, digestOfManifest, encodeManifest } from "./digest.ts";
+export { enforcedPart } from "./enforced-part.ts";
 export { equal } from "./equal.ts";
 export { RenderedError, type RenderedErrorCode } from "./errors.ts";
 export { withExpiredPeers } from "./expired-peers.ts";

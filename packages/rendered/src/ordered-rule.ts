@@ -26,6 +26,7 @@ const TIERS = new Map<RuleTier, string>([
   [RuleTier.ORDINARY, "ordinary"],
   [RuleTier.BASELINE, "baseline"],
   [RuleTier.DEFAULT, "default"],
+  [RuleTier.RECEIVER, "receiver"],
 ]);
 
 /** Returns `inbound` or `outbound`, or the number of an unknown direction. */
@@ -38,7 +39,7 @@ export function actionName(action: RuleAction): string {
   return ACTIONS.get(action) ?? String(action);
 }
 
-/** Returns `admin`, `ordinary`, `baseline` or `default`, or the number of an unknown tier. */
+/** Returns `admin`, `ordinary`, `baseline`, `default` or `receiver`, or the number of an unknown tier. */
 export function tierName(tier: RuleTier): string {
   return TIERS.get(tier) ?? String(tier);
 }
@@ -73,6 +74,10 @@ function problemOf(rule: OrderedRule, { protocol, ports }: ResolvedRule): string
   if (!DIRECTIONS.has(rule.direction)) return `the unknown direction ${rule.direction}`;
   if (!ACTIONS.has(rule.action)) return `the unknown action ${rule.action}`;
   if (!TIERS.has(rule.tier)) return `the unknown tier ${rule.tier}`;
+  const isOutboundDenial =
+    rule.direction === RuleDirection.OUTBOUND && rule.action !== RuleAction.ALLOW;
+  if (rule.tier === RuleTier.RECEIVER && !isOutboundDenial)
+    return "the receiver tier, but is not an outbound deny or pass rule";
   if (!isKnownProtocol(protocol)) return `the unknown protocol ${protocol}`;
   if (ports.length > 0 && !protocolHasPorts(protocol)) {
     return `ports, but protocol ${protocolName(protocol)} has none`;

@@ -2,6 +2,9 @@ import { type Protocol, parseProtocol, protocolName } from "@ringwall/wire";
 import { RenderedError } from "./errors.ts";
 import { withoutQuarantineRole } from "./quarantine-role.ts";
 
+/** A rule of the receiver tier has the id of the deny that it stands for, and a hash of its ports. */
+const RECEIVER_ID = /^receiver:(.+):[0-9a-f]+$/;
+
 /** The parts of a rendered rule's id. */
 export interface Provenance {
   /** Id of the authored rule. */
@@ -38,5 +41,6 @@ export function provenance(id: string): Provenance {
 
 /** Returns the authored part of a rendered rule's id. Unlike `provenance`, it accepts any text. */
 export function authoredIdOf(id: string): string {
-  return withoutQuarantineRole(id.split("/", 1)[0] ?? "");
+  const whole = id.split("/", 1)[0] ?? "";
+  return RECEIVER_ID.exec(whole)?.[1] ?? withoutQuarantineRole(whole);
 }

@@ -1,9 +1,9 @@
-import type { OutboundRoute } from "@ringwall/wire";
+import { type OutboundRoute, RuleTier } from "@ringwall/wire";
 import type { PolicyInput } from "./canonical.ts";
 import type { DecisionRule } from "./decide/decide.ts";
 
 /** The highest schema level that this library reads. */
-export const SCHEMA_LEVEL = 6;
+export const SCHEMA_LEVEL = 7;
 
 /** The schema level of a policy with a route that takes over a ClusterIP. */
 export const CLUSTER_ROUTES_LEVEL = 4;
@@ -14,12 +14,17 @@ export const RESET_ROUTES_LEVEL = 5;
 /** The schema level of a policy with a split that is limited to one port. */
 export const FOLLOWED_ROUTES_LEVEL = 6;
 
+/** The schema level of a policy with rules of the receiver tier. */
+export const RECEIVER_TIER_LEVEL = 7;
+
 /**
- * Returns the schema level that a reader of this policy needs: 6 with a followed route, 5 with a route that
- * resets connections, 4 with a route for a ClusterIP, 3 with interfaces or domains, 2 with other ordered
- * rules, else 1.
+ * Returns the schema level that a reader of this policy needs: 7 with the receiver tier, 6 with a followed
+ * route, 5 with a route that resets connections, 4 with a route for a ClusterIP, 3 with interfaces or
+ * domains, 2 with other ordered rules, else 1.
  */
 export function schemaLevelOf(policy: PolicyInput | undefined): number {
+  if (policy?.orderedRules?.some(({ tier }) => tier === RuleTier.RECEIVER))
+    return RECEIVER_TIER_LEVEL;
   const routes = policy?.outboundRoutes ?? [];
   if (routes.some(isFollowedRoute)) return FOLLOWED_ROUTES_LEVEL;
   if (routes.some(({ resetConnections }) => resetConnections)) return RESET_ROUTES_LEVEL;

@@ -5,7 +5,12 @@ export {
   type AlertFormat,
   alertSecretName,
 } from "./alerts.ts";
-export { bridgeAttributes, readBridgeAddresses } from "./bridge-addresses.ts";
+export {
+  bridgeAttributes,
+  type HostBridges,
+  readBridgeAddresses,
+  readBridges,
+} from "./bridge-addresses.ts";
 export {
   answerOf,
   CALLS,

@@ -8,9 +8,10 @@ import {
   parseFleetFile,
 } from "@ringwall/agent";
 import { AgentError } from "@ringwall/basics";
-import { createAddressReader, createBridgeAddressFilter } from "@ringwall/host-network";
+import { createAddressReader } from "@ringwall/host-network";
 import { nodeWorkloadId } from "@ringwall/kubernetes";
 import { bridgeAttributes, isWorkloadId } from "@ringwall/wire";
+import { createBridgeReader, type ReadBridges } from "./bridge-reader.ts";
 import type { AgentOptions } from "./options.ts";
 
 /** A workload to run, with its state directory and a function that reads its current inventory. */
@@ -69,9 +70,9 @@ export async function readWorkloads(values: AgentOptions): Promise<readonly Work
     );
   }
   const own = createAddressReader();
-  const onBridges = createBridgeAddressFilter();
+  const bridges = createBridgeReader(values);
   const parse = createAnnotationsReader();
-  return [{ workload, stateDir, inventory: () => readInventory(values, own, onBridges, parse) }];
+  return [{ workload, stateDir, inventory: () => readInventory(values, own, bridges, parse) }];
 }
 
 /** Returns a reader of the addresses at which this host can be an endpoint. Undefined if it serves nothing. */
@@ -110,7 +111,7 @@ async function readFleetFile(path: string): Promise<readonly FleetWorkload[]> {
 async function readInventory(
   values: AgentOptions,
   own: () => readonly string[],
-  onBridges: (addresses: readonly string[]) => readonly string[],
+  bridges: ReadBridges,
   parse: (bytes: Buffer) => GivenAnnotations,
 ): Promise<HostInventory> {
   const { annotations, addresses, services, outbounds } = values;
@@ -120,7 +121,7 @@ async function readInventory(
   const reported = given.length > 0 ? given : own();
   return {
     addresses: reported,
-    attributes: given.length > 0 ? {} : bridgeAttributes(onBridges(reported)),
+    attributes: bridgeAttributes(await bridges(reported)),
     services: list(services),
     outbounds: list(outbounds),
     ...parsed,

@@ -10,6 +10,7 @@ import type {
 import { peerText } from "./addresses.ts";
 import { type Effective, selects } from "./inventory.ts";
 import { nameOf } from "./protocols.ts";
+import { isVmOrContainer, privateBridges, siteAround } from "./sites.ts";
 
 /** A workload with its effective labels, mode and outbounds. */
 export interface Member extends Effective {
@@ -84,7 +85,7 @@ export function localAround({ id, host = id }: WorkloadSpec, members: readonly M
 
 /**
  * Returns the addresses of the workloads that a peer selects in a rule of `owner`, as they were
- * reported. Without an owner, the rule is on a host that has no local addresses.
+ * reported. Without an owner, the rule is on a host that gives no address a meaning of its own.
  */
 export function selectedAddresses(
   { workloads }: PeerSpec,
@@ -93,11 +94,20 @@ export function selectedAddresses(
   owner: WorkloadSpec | undefined,
 ): string[] {
   if (workloads === undefined) return [];
-  const taken = owner === undefined ? [] : localAround(owner, members).map(peerText);
-  const counts = ({ host, local }: WorkloadSpec, address: string) => {
+  const site = owner && siteAround(owner, members);
+  const counts = (workload: WorkloadSpec, address: string) => {
+    const { id, host, local } = workload;
+    const text = site && peerText(address);
     const isLocal = local?.addresses.includes(address);
-    if (isLocal && host === (owner?.host ?? owner?.id)) return true;
-    if (taken.length > 0 && taken.includes(peerText(address))) return false;
+    const isBridge = privateBridges(workload).includes(address);
+    if (site && text) {
+      if (site.local.includes(text)) return isLocal && host === site.id;
+      if (direction === "outbound" && site.bridges.includes(text))
+        return id === site.id && isBridge;
+      if (site.inSubnets.includes(text) || (action === "allow" && site.shared.includes(text)))
+        return host === site.id && isVmOrContainer(workload);
+    }
+    if (isBridge) return false;
     return !isLocal || (local?.mayBeRouted && (action !== "allow" || direction === "outbound"));
   };
   return members
@@ -116,8 +126,11 @@ export function lapsedAddresses({ workloads }: PeerSpec, members: readonly Membe
   return members
     .filter(({ workload }) => isLapsed(workload))
     .filter(({ labels }) => workloads !== undefined && selects(workloads, labels))
-    .flatMap(({ workload: { addresses, local } }) =>
-      addresses.filter((each) => !local?.addresses.includes(each)),
+    .flatMap(({ workload }) =>
+      workload.addresses.filter(
+        (each) =>
+          !workload.local?.addresses.includes(each) && !privateBridges(workload).includes(each),
+      ),
     );
 }
 

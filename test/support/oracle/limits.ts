@@ -1,7 +1,7 @@
 import { create, toBinary } from "@bufbuild/protobuf";
 import { type EnforcementMode, WorkloadPolicySchema } from "@ringwall/wire";
+import type { OracleRule } from "./rendered-rule.ts";
 import type { OracleRoute } from "./routes.ts";
-import type { OracleRule } from "./rules.ts";
 
 /** Size limits of one policy. */
 const MOST = {

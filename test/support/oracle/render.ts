@@ -11,8 +11,9 @@ import { membersOf } from "./containers.ts";
 import { type ExceededLimit, refusalOf } from "./limits.ts";
 import { placedRoutes } from "./node-routes.ts";
 import { quarantinedOf, withoutBridges } from "./quarantines.ts";
+import type { OracleRule } from "./rendered-rule.ts";
 import { type OracleRoute, routesOf, skippedRows } from "./routes.ts";
-import { type OracleRule, rulesOf } from "./rules.ts";
+import { rulesOf } from "./rules.ts";
 
 /** The reference renderer's result for one workload: a body, or the reason why it has none. */
 export type OracleHead = OracleBody | OracleRefusal;

@@ -1,5 +1,5 @@
 import type { Configuration, EntrySpec, WorkloadSpec } from "@ringwall/policy";
-import { type Protocol, RuleAction, RuleDirection, RuleTier } from "@ringwall/wire";
+import { RuleAction, RuleDirection, RuleTier } from "@ringwall/wire";
 import { peerText, prefixesExcept } from "./addresses.ts";
 import {
   type Authored,
@@ -15,32 +15,9 @@ import { markersOf } from "./containers.ts";
 import { byBytes, selects } from "./inventory.ts";
 import { domainText } from "./names.ts";
 import { enumValueOf, nameOf, type Ports, portsOf, typesOf } from "./protocols.ts";
-
-/** A rendered rule. */
-export interface OracleRule {
-  readonly id: string;
-  readonly protocol: Protocol;
-  readonly ports: readonly Ports[];
-  readonly peerCidrs: readonly string[];
-  /** The other fields of an `OrderedRule`. Undefined for a rule of `inbound_rules`. */
-  readonly ordered: OracleOrdering | undefined;
-  /** Set for a quarantine's rule. */
-  readonly isQuarantine?: true;
-  /** Set for the marker that lists an allow rule's expired peers. */
-  readonly isExpiredPeers?: true;
-}
-
-/** The fields of an `OrderedRule` other than its match. */
-export interface OracleOrdering {
-  readonly direction: RuleDirection;
-  readonly action: RuleAction;
-  readonly tier: RuleTier;
-  readonly order: number;
-  readonly icmpTypes: number[];
-  readonly icmpv6Types: number[];
-  readonly interfaces: string[];
-  readonly domains: string[];
-}
+import { receiverRulesOf } from "./receiver-denials.ts";
+import type { OracleRule } from "./rendered-rule.ts";
+import { siteAround } from "./sites.ts";
 
 const DIRECTIONS = { inbound: RuleDirection.INBOUND, outbound: RuleDirection.OUTBOUND };
 const ACTIONS = { allow: RuleAction.ALLOW, deny: RuleAction.DENY, pass: RuleAction.PASS };
@@ -59,12 +36,16 @@ export function rulesOf(
   members: readonly Member[],
 ): (member: Member) => OracleRule[] {
   const common = rulesOnHost(configuration, members, undefined);
-  const hosts = new Map<string | undefined, typeof common>();
-  for (const { workload } of members) {
-    if (workload.local !== undefined && !hosts.has(workload.host))
-      hosts.set(workload.host, rulesOnHost(configuration, members, workload));
-  }
-  return (member) => (hosts.get(member.workload.host ?? member.workload.id) ?? common)(member);
+  const sites = new Map<string, typeof common>();
+  return (member) => {
+    const site = siteAround(member.workload, members);
+    const rules = site
+      ? (sites.get(site.id) ?? rulesOnHost(configuration, members, member.workload))
+      : common;
+    if (site) sites.set(site.id, rules);
+    const denials = receiverRulesOf(configuration, members, member);
+    return [...rules(member), ...denials].sort((a, b) => byBytes(a.id, b.id));
+  };
 }
 
 /** Renders the rules of the workloads that share a host with `owner`. */
@@ -96,7 +77,7 @@ function rulesOnHost(
     if (isClosed("inbound") && hasInboundBaseline) rules.push(...closing("closed-in", "inbound"));
     if (isClosed("outbound")) rules.push(...closing("closed-out", "outbound"));
     for (const id of markersOf(workload, configuration, members)) rules.push(...marker(id));
-    return rules.sort((a, b) => byBytes(a.id, b.id));
+    return rules;
   };
 }
 

@@ -15,6 +15,7 @@ export {
 export type { Locality } from "@ringwall/guest-tables";
 export {
   closedSubnets,
+  createSubnetReader,
   findExemptCalls,
   isEnforcing,
   isInPool,

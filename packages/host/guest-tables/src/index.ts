@@ -2,6 +2,7 @@ export { bootTableOf } from "./boot/boot-table.ts";
 export type { Sender } from "./first-packets/first-packets.ts";
 export { type AddressGaps, toGuestGaps } from "./gaps/address-gap.ts";
 export type { Locality } from "./gaps/local-addresses.ts";
+export { type BridgeSubnets, createSubnetReader } from "./gaps/private-subnets.ts";
 export {
   type EngineLayout,
   type FoundTable,

@@ -4,7 +4,7 @@ import type { Link } from "./links.ts";
 import type { Route as ListedRoute } from "./rtnetlink/route-messages.ts";
 import type { SideRoute } from "./survey.ts";
 
-interface Route extends Prefix, Pick<ListedRoute, "hasGateway" | "isAdvertised"> {
+interface Route extends Prefix, Pick<ListedRoute, "prefix" | "hasGateway" | "isAdvertised"> {
   readonly device: string;
 }
 
@@ -45,7 +45,7 @@ export class RouteTable {
     const listed = parseRoutes(main, links);
     const added = side.flatMap(({ device, prefix = "" }) => {
       const parsed = parsePrefix(prefix);
-      return parsed ? { ...parsed, device, hasGateway: false, isAdvertised: false } : [];
+      return parsed ? { ...parsed, prefix, device, hasGateway: false, isAdvertised: false } : [];
     });
     const routes = [...listed, ...added].sort((a, b) => b.length - a.length);
     const defaults = routes.filter(({ length }) => length === 0);
@@ -87,6 +87,19 @@ export class RouteTable {
     );
   }
 
+  /** Returns an interface's subnets, apart from link-local ones and those with a part that lies elsewhere. */
+  exclusiveSubnets(device: string): string[] {
+    const [own, others] = [true, false].map((isOwn) =>
+      this.#listed.filter((route) => (route.device === device) === isOwn),
+    );
+    return (own ?? [])
+      .filter(
+        (route) => isDirect(route) && !isHostRoute(route) && !containsPrefix(LINK_SCOPE, route),
+      )
+      .filter((route) => !others?.some((other) => containsPrefix(route, other)))
+      .map(({ prefix }) => prefix);
+  }
+
   /** True if a smaller prefix within `network` has a route through a gateway. */
   hasRemotePart(network: string): boolean {
     const prefix = parsePrefix(network);
@@ -107,7 +120,7 @@ function parseRoutes(
     // An IPv4-mapped prefix is parsed as IPv4, but its route carries no IPv4 packet.
     if (device === undefined || parsed?.bits !== (isIpv6(prefix) ? 128 : 32)) return [];
     const { first, last, bits, length } = parsed;
-    return { first, last, bits, length, device, hasGateway, isAdvertised };
+    return { first, last, bits, length, prefix, device, hasGateway, isAdvertised };
   });
 }
 

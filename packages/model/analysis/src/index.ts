@@ -26,6 +26,7 @@ export {
   onlyFallbacks,
   SSH_FALLBACK,
 } from "./connections/exemption-rules.ts";
+export { NamedDenials, newlyDeniedGuests } from "./connections/named-denials.ts";
 export {
   type NarrowedFallback,
   narrowedFallbacks,

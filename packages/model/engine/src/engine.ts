@@ -187,7 +187,7 @@ export class Engine {
     yield* state.fleet.applyQuarantines(WORKLOADS_PER_STEP);
     yield* state.fleet.applySites(WORKLOADS_PER_STEP);
     yield* state.fleet.applyPlaces(WORKLOADS_PER_STEP);
-    state.rulesetStore.defineRoutable(state.sites.hasRoutable);
+    state.rulesetStore.defineOutboundOnly(state.sites.hasOutboundOnly);
     const rerouted = yield* state.routes.applyEdits(CALLERS_PER_STEP);
     yield* this.#classify(rerouted);
     this.#width = yield* this.#updateSets();
@@ -208,13 +208,14 @@ export class Engine {
 
   /** Puts workloads into their classes. */
   *#classify(rerouted: readonly number[]): Generator<void, void> {
-    const { classes, lists, roles } = this.#state;
+    const { classes, denials, lists, roles } = this.#state;
     for (const set of roles.takeVacated()) lists.invalidate(set);
     const rescoped = yield* this.#rescoped();
+    const denied = yield* denials.update();
     this.#placed.clear();
     const pause = new YieldBudget(MOVES_PER_STEP);
     // Rescoped workloads go first: creating classes in ruleset order improves memory locality.
-    for (const some of [rescoped, roles.takeTouched(), rerouted]) {
+    for (const some of [rescoped, roles.takeTouched(), rerouted, denied]) {
       for (const workload of some) {
         if (pause.isDue(1)) yield;
         if (!this.#placed.add(workload)) continue;

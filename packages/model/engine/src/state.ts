@@ -20,6 +20,7 @@ import { ClusterView } from "./routes/cluster-view.ts";
 import { RouteDecisions } from "./routes/decisions.ts";
 import { RouteStore } from "./routes/route-store.ts";
 import { VirtualNames } from "./routes/virtual-names.ts";
+import { ReceiverDenials } from "./rules/receiver-denials.ts";
 import { RuleLists } from "./rules/rule-lists.ts";
 import { RulesetStore } from "./rules/ruleset-store.ts";
 import { StringInterner } from "./store/string-interner.ts";
@@ -40,7 +41,7 @@ const UNITS_PER_STEP = 500;
 
 /**
  * All engine state, from labels and addresses up to rendered classes. Each component depends
- * on those declared before it, and reaches later ones only through the four callbacks below.
+ * on those declared before it, and reaches later ones only through the four callbacks below, and `denials.touch`.
  */
 export class EngineState {
   readonly texts = new StringInterner();
@@ -66,6 +67,7 @@ export class EngineState {
   readonly sitePeers: SitePeers = new SitePeers(this);
   readonly wideSets: WideSets = new WideSets(this);
   readonly lists = new RuleLists(this.labels, this.rulesetStore);
+  readonly denials: ReceiverDenials = new ReceiverDenials(this);
   readonly classes: PolicyClasses = new PolicyClasses(this);
   readonly bodies: Bodies = new Bodies(this);
   #configuration: Configuration = EMPTY_CONFIGURATION;
@@ -131,6 +133,7 @@ export class EngineState {
     { before, after }: Comparison,
   ): Generator<void, void> {
     this.#configuration = configuration;
+    this.denials.touchAll();
     this.quarantines.configure(configuration, [before, after]);
     yield* applyUnitDiff(before.services, after.services, {
       put: ({ name, entries }) => this.rulesetStore.defineService(name, entries),

@@ -12,6 +12,7 @@ export { findInUse } from "./admission/in-use.ts";
 export { TreeValidator } from "./admission/tree-validator.ts";
 export { append } from "./append.ts";
 export { type AuthoredRule, authoredRules, type RuleList } from "./authored-rules.ts";
+export { fleetAddresses, privateAddresses } from "./bridges.ts";
 export { isAddress, isCidr } from "./cidr.ts";
 export { hasDomainRules, ignoredDomainNames } from "./cluster/domain-rules.ts";
 export {
@@ -169,7 +170,9 @@ export { type ModeChange, modeChange } from "./inventory/weakened.ts";
 export { LIMITS, type LimitName } from "./limits.ts";
 export {
   addressesOnSite,
+  exposedAddresses,
   isLocalAddress,
+  isMachineGuest,
   isWildcardAddress,
   listeningAddresses,
   publishedAddresses,
@@ -242,6 +245,16 @@ export {
   quarantineRulesets,
   type StoredQuarantine,
 } from "./quarantine/rulesets.ts";
+export {
+  type DeniedTraffic,
+  denialAt,
+  deniedTraffic,
+  type MaskedSender,
+  mayBeMasqueraded,
+  namesWorkloads,
+  rulesForSender,
+  rulesUpToDenials,
+} from "./receiver-denials.ts";
 export { authoredRuleId } from "./rule-id.ts";
 export { type RulesetCompiler, rulesetCompiler } from "./ruleset-compiler.ts";
 export { lastHeardMs, presenceName, workloadSpec } from "./workload-spec.ts";

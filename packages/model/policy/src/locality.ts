@@ -2,7 +2,8 @@
  * A host and its guests form a site. A guest's local address has a meaning only on its site, where it
  * stands for that guest alone. See docs/adr/0044-masqueraded-addresses-are-local.md.
  */
-import { isIpv6 } from "@ringwall/addresses";
+import { isIpv6, prefixMatcher } from "@ringwall/addresses";
+import { isHostedPod } from "./cluster/services.ts";
 import type { PublishedPortSpec, WorkloadSpec } from "./model.ts";
 
 /** Returns the id of the host on which a workload's policy is enforced. */
@@ -20,23 +21,54 @@ export function visibleAddresses(spec: WorkloadSpec): readonly string[] {
   return local ? addresses.filter((address) => !isLocalAddress(spec, address)) : addresses;
 }
 
+/** True for a VM or a container. A pod's cluster assigns each address once, and Ringwall does not see its NAT. */
+export function isMachineGuest(spec: WorkloadSpec): boolean {
+  return spec.host !== undefined && (spec.local !== undefined || !isHostedPod(spec));
+}
+
+/** Returns the addresses of a VM or a container that the rules of other hosts can name. */
+export function exposedAddresses(spec: WorkloadSpec): readonly string[] {
+  if (!isMachineGuest(spec)) return [];
+  return spec.local?.mayBeRouted ? spec.addresses : visibleAddresses(spec);
+}
+
+/** What a rule does, as far as that decides which addresses its selectors match. */
+export interface RuleUse {
+  readonly isInbound: boolean;
+  readonly isAllow: boolean;
+}
+
 /**
- * Returns a function that lists the addresses at which selectors match a workload in the policies of
- * a site. `admits` is true for an inbound allow rule. `workloads` must include the site's guests.
+ * Returns a function that lists the addresses at which selectors match a workload in the policies of a
+ * site. `workloads` come from `withPeerAddresses`, and include the site's host and guests.
  */
 export function addressesOnSite(
   site: string,
   workloads: readonly WorkloadSpec[],
-): (spec: WorkloadSpec, admits: boolean) => readonly string[] {
-  const own = new Set(
-    workloads.flatMap((spec) => (spec.local && siteOf(spec) === site ? spec.local.addresses : [])),
+): (spec: WorkloadSpec, use: RuleUse) => readonly string[] {
+  const host = workloads.find((spec) => spec.id === site && spec.host === undefined);
+  const guests = workloads.filter((spec) => spec.host === site && isMachineGuest(spec));
+  const local = new Set(guests.flatMap((spec) => spec.local?.addresses ?? []));
+  const own = new Set(guests.flatMap(({ addresses }) => addresses));
+  const gateways = host?.bridgeAddresses ?? [];
+  const isPrivate = prefixMatcher(host?.privateSubnets ?? []);
+  const foreign = new Set(
+    workloads.flatMap((spec) => (spec.host === site ? [] : exposedAddresses(spec))),
   );
-  return (spec, admits) => {
-    const isHere = siteOf(spec) === site;
-    return spec.addresses.filter((address) => {
-      if (!isLocalAddress(spec, address)) return !own.has(address);
-      return isHere || (spec.local?.mayBeRouted === true && !admits && !own.has(address));
+  return (spec, { isInbound, isAllow }) => {
+    const isGuest = guests.includes(spec);
+    const matched = spec.addresses.filter((address) => {
+      if (local.has(address)) return isGuest && isLocalAddress(spec, address);
+      if (!isInbound && gateways.includes(address)) return false;
+      const isTaken = isPrivate(address)
+        ? own.has(address) || foreign.has(address)
+        : isAllow && own.has(address) && foreign.has(address);
+      if (isTaken) return isGuest;
+      if (!isLocalAddress(spec, address)) return true;
+      return spec.local?.mayBeRouted === true && !(isInbound && isAllow);
     });
+    if (spec !== host || isInbound) return matched;
+    return [...matched, ...gateways.filter((address) => !local.has(address))];
   };
 }
 

@@ -372,6 +372,10 @@ export interface WorkloadSpec {
   readonly addresses: readonly string[];
   /** Those of `addresses` that belong to a bridge for the host's own containers or VMs. */
   readonly bridgeAddresses?: readonly string[];
+  /** Those of `bridgeAddresses` that other machines route to. */
+  readonly routedBridges?: readonly string[];
+  /** The canonical subnets of a host's other bridges, which only the host and its guests see. */
+  readonly privateSubnets?: readonly string[];
   /** The subnets of a host's container engines, as its agent reports them. No policy depends on them. */
   readonly containerSubnets?: Readonly<Record<"local" | "routed", readonly string[]>>;
   /** Set for a guest with addresses that its host masquerades. */

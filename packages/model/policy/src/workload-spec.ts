@@ -7,11 +7,11 @@ import {
   PortClass,
   Presence,
   Protocol,
-  readBridgeAddresses,
   readContainerSubnets,
   Silence,
   type WorkloadRecord,
 } from "@ringwall/wire";
+import { bridgesOf } from "./bridges.ts";
 import { NODE_LABEL } from "./cluster/labels.ts";
 import { containerLabels } from "./containers/labels.ts";
 import { Interner } from "./interner.ts";
@@ -46,7 +46,6 @@ export function presenceName(presence: Presence): WorkloadSpec["presence"] {
 
 /** Converts a stored workload record to the form used for rendering and analysis. */
 export function workloadSpec(record: WorkloadRecord): WorkloadSpec {
-  const bridgeAddresses = readBridgeAddresses(record.attributes);
   const { container, namespace } = record;
   return {
     id: record.id,
@@ -70,7 +69,7 @@ export function workloadSpec(record: WorkloadRecord): WorkloadSpec {
       NODE_LABEL in record.labels && { holdsRoutes: true }),
     ...(record.takesWideSets && { takesWideSets: true }),
     ...(container && { container: { project: container.project, namespace } }),
-    ...(bridgeAddresses.length > 0 && { bridgeAddresses }),
+    ...bridgesOf(record),
     ...(hasContainerSubnets(record.attributes) && {
       containerSubnets: readContainerSubnets(record.attributes),
     }),

@@ -1,12 +1,6 @@
 import { matchesDomain, matchesInterface } from "@ringwall/addresses";
 import { compareBytes } from "@ringwall/byte-order";
-import {
-  Protocol,
-  type ProtocolPorts,
-  RuleAction,
-  RuleDirection,
-  type RuleTier,
-} from "@ringwall/wire";
+import { Protocol, type ProtocolPorts, RuleAction, RuleDirection, RuleTier } from "@ringwall/wire";
 
 /** A rule without its peers, which each caller represents in its own way. */
 export interface DecisionRule extends ProtocolPorts {
@@ -57,11 +51,15 @@ export function compareRules(
   b: Pick<DecisionRule, "id" | "action" | "tier" | "order">,
 ): number {
   return (
-    a.tier - b.tier ||
+    tierRank(a.tier) - tierRank(b.tier) ||
     a.order - b.order ||
     actionRank(a.action) - actionRank(b.action) ||
     compareBytes(a.id, b.id)
   );
+}
+
+function tierRank(tier: RuleTier): number {
+  return tier === RuleTier.RECEIVER ? 0 : tier;
 }
 
 function actionRank(action: RuleAction): number {

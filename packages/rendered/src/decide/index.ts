@@ -11,6 +11,7 @@ export { type QuarantineRole, quarantineRole, withQuarantineRole } from "../quar
 export { authoredIdOf, type Provenance, provenance, ruleId } from "../rule-id.ts";
 export {
   CLUSTER_ROUTES_LEVEL,
+  RECEIVER_TIER_LEVEL,
   RESET_ROUTES_LEVEL,
   SCHEMA_LEVEL,
   schemaLevelOfRules,

@@ -46,7 +46,7 @@ function sharedGap(workload: string, { address, holders }: SharedAddress): Guest
     kind: GuestGapKind.SHARED_ADDRESS,
     addresses: [address],
     host: holders.find((each) => each.workload !== workload)?.host ?? "",
-    detail: `${both} share ${address}, so each gets the other's access; give each host its own subnet`,
+    detail: `${both} share ${address}, so a third host cannot tell them apart; give each host its own subnet`,
   });
 }
 

@@ -1,4 +1,5 @@
 import { packetCidr } from "@ringwall/addresses";
+import { fleetAddresses } from "@ringwall/policy";
 import { copyString } from "@ringwall/streams";
 import { readBridgeAddresses, type WorkloadRecord } from "@ringwall/wire";
 
@@ -179,7 +180,8 @@ function keysOf(id: string, record: WorkloadRecord): string[] {
   const bridges = readBridgeAddresses(attributes);
   return addresses.flatMap((address) => {
     const route = packetCidr(address);
-    if (bridges.includes(address)) return [route, siteKey(route, id)];
+    if (bridges.includes(address))
+      return [...(fleetAddresses(record).includes(address) ? [route] : []), siteKey(route, id)];
     if (!localAddresses.includes(address)) return route;
     return (container === undefined ? [host, ROUTED] : [host]).map((site) => siteKey(route, site));
   });

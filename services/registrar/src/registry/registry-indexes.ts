@@ -1,5 +1,5 @@
 import { SortedIds } from "@ringwall/basics";
-import { NAMESPACE_LABEL } from "@ringwall/policy";
+import { fleetAddresses, NAMESPACE_LABEL } from "@ringwall/policy";
 import { isPodWithoutAddress, memoize, Presence, type WorkloadRecord } from "@ringwall/wire";
 import { InvertedIndex } from "./inverted-index.ts";
 import type { StoredWorkload } from "./stored-workload.ts";
@@ -119,8 +119,11 @@ function labelTerms(record: WorkloadRecord | undefined): readonly string[] {
   return record === undefined ? NONE : termsOf(record.labels);
 }
 
+/** Many hosts have the same private addresses, and none of them gains anything by that. */
 function peerAddresses(record: WorkloadRecord | undefined): readonly string[] {
-  return record === undefined || record.presence === Presence.EXPIRED ? NONE : record.addresses;
+  return record === undefined || record.presence === Presence.EXPIRED
+    ? NONE
+    : fleetAddresses(record);
 }
 
 function hostOf(record: WorkloadRecord | undefined): readonly string[] {

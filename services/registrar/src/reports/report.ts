@@ -8,7 +8,7 @@ import {
   type ReportWorkloadRequest,
   type RowProblem,
   RowProblemSchema,
-  readBridgeAddresses,
+  readBridges,
   readContainerSubnets,
   readNodeNetwork,
   type WorkloadRecord,
@@ -266,7 +266,7 @@ function applyMetadata(
     attributes: withAgentSubnets(
       {
         ...request.attributes,
-        ...bridgeAttributes(readBridgeAddresses(existing.attributes)),
+        ...bridgeAttributes(readBridges(existing.attributes)),
         ...nodeNetworkAttributes(readNodeNetwork(existing.attributes)),
       },
       existing,

@@ -16,6 +16,8 @@ export type Locality = "local" | "visible" | "undecided";
 /** What decides the locality of a host's guests. */
 export interface HostNat extends Pick<HostNetwork, "routes" | "links" | "bridges"> {
   readonly hooks: readonly NatHook[];
+  /** False if the host may have rules that cannot be read. Default: true. */
+  readonly isComplete?: boolean;
 }
 
 /** The fate of a packet in a chain. With `escapes`, it may be accepted untranslated. */
@@ -44,7 +46,7 @@ export async function findLocality(address: string, host: HostNat): Promise<Loca
     if (hook.family !== "inet" && hook.family !== familyOf(address)) continue;
     if ((await follow(hook, hook.chain, test, 0)) === "translated") return "local";
   }
-  return "visible";
+  return host.isComplete === false ? "undecided" : "visible";
 }
 
 /** True if the link's only way out is the host. A bridge with a NIC or a tunnel spans machines. */

@@ -3,7 +3,7 @@ import { hash } from "node:crypto";
 import { loadGuardRules, tieredPath } from "@ringwall/host-table";
 import type { Chain, Direction } from "@ringwall/nftables";
 import { quarantineRole } from "@ringwall/rendered";
-import { type EnforcementMode, memoize, RuleAction } from "@ringwall/wire";
+import { EnforcementMode, memoize, RuleAction, RuleTier } from "@ringwall/wire";
 import type { GuestBody } from "../guest-body.ts";
 import { exceptNats } from "../quarantine/nats-pods.ts";
 import { type GuestRule, guestRules } from "./body-rules.ts";
@@ -90,6 +90,7 @@ function compileDirection(
   const content = matched.map(({ rule, target }) => [rule.tier, rule.action, rule.id, target]);
   const digest = hash("sha256", JSON.stringify([mode, content]));
   const entry = `rules_${direction}_${digest.slice(0, HASH_LENGTH)}`;
+  const dropped = deniedChain(direction, EnforcementMode.ENFORCED);
   const path = { rules: entry, denied };
   const hasDenyOrPass = rules.some(({ rule }) => rule.action !== RuleAction.ALLOW);
   const guard = hasDenyOrPass ? loadGuardRules(`goto ${denied}`) : [];
@@ -97,7 +98,7 @@ function compileDirection(
   for (const { rule, target } of matched) {
     if (typeof target === "string") builder.jump(rule, target);
     // Rule number 0 starts no section. Sections only help chains that are rewritten.
-    else target.forEach(builder.begin(rule, 0));
+    else target.forEach(builder.begin(rule, 0, rule.tier === RuleTier.RECEIVER ? dropped : denied));
   }
   // The base chain accepts an outbound packet that no rule decides.
   const last = direction === "inbound" ? [`goto ${denied} comment "no rule"`] : [];

@@ -8,6 +8,7 @@ import {
   releases,
 } from "@ringwall/host-table";
 import { type Direction, hasLabel, TO_RESOLVER } from "@ringwall/nftables";
+import { enforcedPart } from "@ringwall/rendered";
 import { EnforcementMode, RuleDirection, type WorkloadPolicy } from "@ringwall/wire";
 import { type GuestBinding, type GuestTable, holderOf } from "../guest-backend.ts";
 import { createStandIn, isClosingStandIn } from "../guest-body.ts";
@@ -30,7 +31,10 @@ export function guestConnectionRules(
   };
   return {
     get isEnforcing() {
-      return bindings.values().some((each) => policyOf(each)?.mode === EnforcementMode.ENFORCED);
+      return bindings
+        .values()
+        .map(policyOf)
+        .some((policy) => policy && enforcedPart(policy));
     },
     checker: (local) => (connection) => {
       const { caller, callee, port } = connection;
@@ -76,7 +80,9 @@ export class GuestNarrowing {
         // An address that changes its holder loses all its connections anyway.
         if (former === undefined || holderOf(former) !== holderOf(binding)) continue;
         compared.set(from, to);
-        isNarrowed = narrows(from, to);
+        isNarrowed =
+          narrows(enforcedPart(from) ?? from, enforcedPart(to) ?? to) ||
+          (isEnforced(to) && !isEnforced(from));
       }
     }
     this.#waiting = waiting;
@@ -89,16 +95,23 @@ function policyOf({ rules }: GuestBinding): WorkloadPolicy | undefined {
   return typeof rules === "string" || isClosingStandIn(rules) ? undefined : rules.policy;
 }
 
+function isEnforced({ mode }: WorkloadPolicy): boolean {
+  return mode === EnforcementMode.ENFORCED;
+}
+
 function createFilters(
-  policy: WorkloadPolicy,
+  whole: WorkloadPolicy,
   natsPorts: readonly number[] | undefined,
 ): Record<Direction, Filter | undefined> {
-  if (policy.mode !== EnforcementMode.ENFORCED) return { inbound: undefined, outbound: undefined };
+  const policy = enforcedPart(whole);
+  if (policy === undefined) return { inbound: undefined, outbound: undefined };
   const isStandIn = policy === CLOSED.policy;
   const common = { workload: "guest", policy, isStandIn, exempt: [] } as const;
   const hasOutbound = policy.orderedRules.some((rule) => rule.direction === RuleDirection.OUTBOUND);
   return {
-    inbound: { ...common, direction: "inbound", spared: natsTraffic(natsPorts) },
+    inbound: isEnforced(whole)
+      ? { ...common, direction: "inbound", spared: natsTraffic(natsPorts) }
+      : undefined,
     outbound: hasOutbound ? { ...common, direction: "outbound", spared: [] } : undefined,
   };
 }

@@ -153,7 +153,7 @@ function buildChains(
 /** Collects the chains that evaluate rules on one packet path. */
 export interface PathBuilder {
   /** Starts the next rule. Returns a function that adds one nft rule for it, given the match. */
-  begin(rule: PolicyRule, number: number): (match: string) => void;
+  begin(rule: PolicyRule, number: number, denied?: string): (match: string) => void;
   chains(): readonly Chain[];
   /** Adds the next rule, an allow rule whose nft rules are in `chain`. */
   jump(rule: PolicyRule, chain: string): void;
@@ -178,11 +178,11 @@ export function tieredPath(path: PacketPath, guard: readonly string[]): PathBuil
   };
   return {
     jump: ({ tier, comment }, chain) => sectionsOf(tier).add(`jump ${chain} comment "${comment}"`),
-    begin: ({ tier, action, comment }, number) => {
+    begin: ({ tier, action, comment }, number, denied = path.denied) => {
       const sections = sectionsOf(tier);
       if (action === RuleAction.PASS) sections.beginInHead();
       else sections.begin(number);
-      const verdict = verdictOf(action, path);
+      const verdict = verdictOf(action, denied);
       return (match) => sections.add(`${match} counter ${verdict} comment "${comment}"`);
     },
     chains: () => [
@@ -199,9 +199,9 @@ export function tieredPath(path: PacketPath, guard: readonly string[]): PathBuil
   };
 }
 
-function verdictOf(action: RuleAction, path: PacketPath): string {
+function verdictOf(action: RuleAction, denied: string): string {
   if (action === RuleAction.ALLOW) return "accept";
-  return action === RuleAction.PASS ? "return" : `goto ${path.denied}`;
+  return action === RuleAction.PASS ? "return" : `goto ${denied}`;
 }
 
 function isSame(before: readonly string[], after: readonly string[]): boolean {

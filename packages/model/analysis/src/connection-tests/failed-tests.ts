@@ -14,6 +14,7 @@ import { type GuestCase, GuestCases, type GuestCause } from "./guest-cases.ts";
 import { SiteReach } from "./site-reach.ts";
 import type { TestPart } from "./test-part.ts";
 import { type Destination, isAddressParty, type SourceGroup, TestParties } from "./test-parties.ts";
+import { undeniedTo } from "./undenied.ts";
 import { unenforcedReason } from "./unenforced.ts";
 import { type Check, type Violation, violations } from "./violations.ts";
 
@@ -289,7 +290,9 @@ class TestEvaluator {
     const { profile, endpoint, open, fromHost, forwarded, ignored = EMPTY, name } = destination;
     const callers = all & ~(ignored | this.#sites.foreignTo(destination));
     const { classes, everything, hasOutbound } = this.#fleet;
-    const byRules = profile === undefined ? everything : rules.into(profile, ANY_PATTERN);
+    const undenied = undeniedTo(rules, group?.sender);
+    const byRules =
+      profile === undefined ? everything : undenied(rules.into(profile, ANY_PATTERN), profile);
     const atEnd = open.length === 0 ? byRules : [...byRules, ...open];
     const accepted =
       forwarded === undefined
@@ -299,7 +302,7 @@ class TestEvaluator {
       endpoint === undefined || !hasOutbound
         ? grants
         : this.#restrict(rules, grants, member, group, name);
-    const direct = { accepted, passing: send(accepted, endpoint?.member ?? 0), send };
+    const direct = { accepted, passing: send(accepted, endpoint?.member ?? 0), send, undenied };
     const passing = [...this.#sites.passing(rules, destination, direct), ...fromHost];
     return [
       ...violations(classes, endpoint ? callers & endpoint.callers : callers, passing, check),

@@ -5,12 +5,15 @@ import {
   type Configuration,
   type ConnectionTestSpec,
   containsCidr,
+  type MaskedSender,
   type Quarantine,
   type WorkloadSpec,
 } from "@ringwall/policy";
 import { hostRoute, routesOf } from "../connections/address-classes.ts";
 import { type BitSet, bitSet, EMPTY, membersOf, memberTest } from "../connections/bit-set.ts";
 import type { ComparedFleet } from "../connections/compared-fleet.ts";
+import { NamedDenials } from "../connections/named-denials.ts";
+import { agentDoubt } from "../fleet/agent-doubt.ts";
 import type { FleetModel } from "../fleet/fleet-model.ts";
 import { isBypassed, masqueradedRoutes } from "../fleet/guest-report.ts";
 import { hostQuarantineOf } from "../fleet/quarantine-effects.ts";
@@ -46,6 +49,8 @@ interface Guest {
   readonly profile: number;
   /** The source addresses that its destinations see. Empty if they are unknown. */
   readonly routes: readonly string[];
+  /** Set if its host applies denials that name it. */
+  readonly sender?: MaskedSender | undefined;
 }
 
 /** Finds the cases of one fleet. Guests are grouped by profile, so they need no address classes. */
@@ -73,6 +78,7 @@ export class GuestCases {
     this.#parties = parties;
     this.#model = model;
     this.#workloads = workloads;
+    const denials = new NamedDenials(configuration, model.hosts.size === 0 ? [] : workloads);
     for (const [at, workload] of workloads.entries()) {
       const { id } = workload;
       const host = model.hosts.get(id);
@@ -87,7 +93,13 @@ export class GuestCases {
       // A guest in another mode claims no protection, and is tested as if it had it.
       if (model.isUnfiltered(id) && fleet.modes[at] === "enforced") this.#unfiltered.set(id, guest);
       if (quarantine !== undefined) this.#cutOff.set(id, { ...guest, quarantine });
-      if (outer.length > 0) this.#masqueraded.push({ ...guest, routes: outer });
+      if (outer.length === 0) continue;
+      const isInDoubt = model.isUnfiltered(id) || (unenforced.has(id) && agentDoubt(model, id));
+      this.#masqueraded.push({
+        ...guest,
+        routes: outer,
+        sender: isInDoubt ? undefined : denials.sender(id),
+      });
     }
   }
 
@@ -142,8 +154,12 @@ export class GuestCases {
     const open = this.#open(test, destinations, this.#unenforced);
     const bypassed = this.#open(test, destinations, this.#unfiltered);
     const kind = "not-enforced";
+    // A guest's host applies only the denials of an enforced receiver.
+    const masqueraded = this.#masqueraded.filter(isSource);
+    const asHosts = this.#from("masquerade", masqueraded, this.#beyondNat(masqueraded, open));
     return [
       [
+        ...asHosts.map((each): GuestCase => ({ ...each, causeOf: () => ({ kind }) })),
         { destinations: open, concerns: () => true, causeOf: () => ({ kind }) },
         ...this.#from(kind, sources, destinations),
       ],
@@ -173,12 +189,13 @@ export class GuestCases {
     guests: readonly Guest[],
     destinations: readonly Destination[],
   ): GuestCase[] {
-    const byRules = Map.groupBy(guests, ({ id, profile }) =>
-      kind === "not-enforced" || this.#unfiltered.has(id) ? undefined : profile,
-    );
-    return Array.from(byRules, ([profile, some]) => ({
+    const profileOf = ({ id, profile }: Guest) =>
+      kind === "not-enforced" || this.#unfiltered.has(id) ? undefined : profile;
+    const byRules = Map.groupBy(guests, (each) => (each.sender ? each.id : profileOf(each)));
+    return Array.from(byRules.values(), (some) => ({
       group: {
-        profile,
+        profile: some[0] && profileOf(some[0]),
+        sender: some[0]?.sender,
         callers: this.#classesOf(some),
       },
       destinations,

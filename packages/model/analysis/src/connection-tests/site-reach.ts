@@ -17,6 +17,7 @@ import type { RuleSide } from "../connections/rule-side.ts";
 import type { FleetModel } from "../fleet/fleet-model.ts";
 import type { PublishedSocket } from "../fleet/published-sockets.ts";
 import type { Destination } from "./test-parties.ts";
+import type { Undenied } from "./undenied.ts";
 import type { Check } from "./violations.ts";
 
 /** A published port at one address of a host. */
@@ -25,6 +26,8 @@ interface Socket extends PublishedSocket {
   readonly member: number;
   /** The container's own classes, unless another shares them. It always reaches itself. */
   readonly itself: BitSet;
+  /** True if the container is masqueraded. */
+  readonly isLocal: boolean;
 }
 
 /** What a destination's rules and those of its callers allow, if they call it directly. */
@@ -34,6 +37,7 @@ interface DirectCalls {
   readonly passing: readonly Grant[];
   /** Returns the part of `grants` that callers can send to an address class. */
   send(grants: readonly Grant[], member: number): readonly Grant[];
+  readonly undenied: Undenied;
 }
 
 /** It changes nothing in a fleet without local addresses, or with the model of the rules alone. */
@@ -69,7 +73,8 @@ export class SiteReach {
           .flatMap((spec) => routesOf(spec).flatMap((route) => classes.ofAssigned(spec, route)));
         const own = bitSet(assigned, classes.size);
         const itself = classes.localGuestsIn(own).join() === socket.container ? own : EMPTY;
-        return classesOf(socket.routes).map((member) => ({ ...socket, member, itself }));
+        const isLocal = model.find(socket.container).some(({ local }) => local);
+        return classesOf(socket.routes).map((member) => ({ ...socket, member, itself, isLocal }));
       });
       this.#sockets.set(site, sockets);
     }
@@ -123,13 +128,12 @@ export class SiteReach {
       );
       return [
         ...sockets.reduce(withoutPort, direct.passing),
-        ...sockets.flatMap((socket) =>
-          through(
-            socket,
-            rules.into(this.#profiles.get(socket.container) ?? 0, ANY_PATTERN),
-            sockets,
-          ),
-        ),
+        ...sockets.flatMap((socket) => {
+          const profile = this.#profiles.get(socket.container) ?? 0;
+          const accepted = rules.into(profile, ANY_PATTERN);
+          const left = socket.isLocal ? direct.undenied(accepted, profile) : accepted;
+          return through(socket, left, sockets);
+        }),
       ];
     }
     if (!isContainer(called)) return direct.passing;
@@ -190,7 +194,8 @@ export class SiteReach {
       (left, step) => (step.rule.action === RuleAction.DENY ? left & ~step.peers : left),
       callers,
     );
-    return direct.send([{ protocol, start: hostPort, end: hostPort, peers }], member);
+    const calls = [{ protocol, start: hostPort, end: hostPort, peers }];
+    return direct.send(direct.undenied(calls, this.#profiles.get(host) ?? 0, "admin"), member);
   }
 }
 

@@ -18,14 +18,17 @@ import {
 import { icmpTypesOfPorts, Protocol, protocolHasPorts, protocolName } from "@ringwall/wire";
 import { type Callers, hostRoute } from "../connections/address-classes.ts";
 import { ANY_PATTERN } from "../connections/conditions.ts";
+import type { ConnectionQuery } from "../explain/connection-paths.ts";
 import { ExplainError, explainConnection } from "../explain/explain-connection.ts";
 import { ruleLabel } from "../explain/explanation.ts";
 import { exemptionText } from "../explain/reasons.ts";
+import { connectionVerdict } from "../fleet/connection-verdict.ts";
 import { type FleetModel, RULES_ONLY } from "../fleet/fleet-model.ts";
 import { unpublishedText } from "../fleet/published-ports.ts";
 import { cutOffText } from "../fleet/quarantine-effects.ts";
 import { askRules } from "../fleet/question.ts";
 import { masqueradeText } from "../fleet/source-nat.ts";
+import type { ConnectionVerdict } from "../fleet/verdict.ts";
 import { type FailedTest, failedTests } from "./failed-tests.ts";
 import { partPath, type TestPart } from "./test-part.ts";
 import { isAddressParty } from "./test-parties.ts";
@@ -177,13 +180,34 @@ function guestReason(
   if (cause.kind === "not-filtered") return `: ${fleet.guests.get(guest)?.problem?.message}`;
   if (cause.kind === "host-quarantined") return `: ${cutOffText(host, guest)}`;
   const why = `: ${masqueradeText(host, guest, to)}`;
-  if (part.kind === "allowed") return why;
+  if (part.kind === "allowed") {
+    const { deniedBy, cause: text } = denialOf(configuration, fleet, {
+      from: guest,
+      to,
+      protocol,
+      port,
+    });
+    return deniedBy?.rule === undefined ? why : `: ${text}`;
+  }
   const addresses = callers.addresses
     .filter((each) => fleet.find(each).some(({ id }) => id === host))
     .flatMap((each) => hostRoute(each) ?? []);
   const query = { from: guest, to, protocol, port, source: { addresses } };
   const [rule] = askRules({ configuration, fleet, ...query }).rules;
   return rule === undefined ? why : `${why}, which ${ruleLabel(rule)} lets in`;
+}
+
+function denialOf(
+  configuration: Configuration,
+  fleet: FleetModel,
+  query: ConnectionQuery,
+): Pick<ConnectionVerdict, "deniedBy" | "cause"> {
+  try {
+    return connectionVerdict(configuration, fleet, query);
+  } catch (error) {
+    if (error instanceof ExplainError) return {};
+    throw error;
+  }
 }
 
 /** Names the cause if the first caller is the host of the first destination. */

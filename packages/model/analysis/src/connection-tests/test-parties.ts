@@ -1,7 +1,7 @@
 /** Resolves the `from` and `to` of connection tests to address classes. */
 
 import { matchesDomain } from "@ringwall/addresses";
-import type { PartySpec, PortRange, WorkloadSpec } from "@ringwall/policy";
+import type { MaskedSender, PartySpec, PortRange, WorkloadSpec } from "@ringwall/policy";
 import { Protocol } from "@ringwall/wire";
 import {
   bareAddress,
@@ -42,6 +42,8 @@ export interface SourceGroup {
   readonly callers: BitSet;
   /** Present if `callers` stands only for these addresses in it. */
   readonly addresses?: readonly string[];
+  /** Present if they are guests whose hosts apply the denials that name them. One stands for all. */
+  readonly sender?: MaskedSender | undefined;
 }
 
 /** Last addresses of expired workloads that have the same labels and address class. */

@@ -6,6 +6,7 @@ import { ComparedFleet, type Endpoint, type RuleGroup } from "./compared-fleet.t
 import { type ConditionalPart, partKey, splitByCondition } from "./conditions.ts";
 import type { FleetExemptions } from "./exemption-rules.ts";
 import type { Grant } from "./grants.ts";
+import { newlyDeniedGuests } from "./named-denials.ts";
 import { narrowChange } from "./narrow-change.ts";
 import { type OutboundChanges, outboundChanges } from "./outbound-changes.ts";
 import { Senders } from "./senders.ts";
@@ -140,9 +141,10 @@ export function closingWorkloads(
       known(newer).set(older, isClosing);
       return isClosing ? group.ids : [];
     });
+  const sending = fleet.hasOutbound ? closing(RuleDirection.OUTBOUND) : [];
   return {
     inbound: closing(RuleDirection.INBOUND),
-    outbound: fleet.hasOutbound ? closing(RuleDirection.OUTBOUND) : [],
+    outbound: [...new Set([...sending, ...newlyDeniedGuests(before, after, workloads)])],
   };
 }
 

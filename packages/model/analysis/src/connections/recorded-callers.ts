@@ -1,5 +1,5 @@
 /** Finds the remote ends of recorded flows in today's fleet. */
-import type { Configuration, WorkloadSpec } from "@ringwall/policy";
+import { type Configuration, privateAddresses, type WorkloadSpec } from "@ringwall/policy";
 import { hostRoute, routesOf } from "./address-classes.ts";
 import { ComparedFleet } from "./compared-fleet.ts";
 import type { FleetExemptions } from "./exemption-rules.ts";
@@ -46,7 +46,11 @@ export function placeCallers(
   const indexOf = (holder: Pick<WorkloadSpec, "id" | "labels">): number =>
     present.get(holder.id) ?? removed.indexOf(holder);
   const holderIndexes = callers.map(({ holders }) => holders.map(indexOf));
-  const routes = workloads.map(routesOf);
+  // A guest's call to its host's bridge is decided like one to that host's other addresses.
+  const routes = workloads.map((spec) => {
+    const hidden = privateAddresses(spec).map(hostRoute);
+    return routesOf(spec).filter((route) => !hidden.includes(route));
+  });
   const former = callers.flatMap(({ source }, at) =>
     (isHostRoute(source) ? (holderIndexes[at] ?? []) : [])
       .filter((holder) => routesFor(source, routes[holder]).length === 0)

@@ -13,6 +13,7 @@ import {
   type RecordingWorkload,
 } from "./recorded-callers.ts";
 import { type Condition, RecordedConditions } from "./recorded-conditions.ts";
+import { RecordedDenials } from "./recorded-denials.ts";
 
 /**
  * The effect of a change on a recorded connection:
@@ -50,7 +51,7 @@ const MATCH_ALL: MemberTest = () => true;
 /**
  * Evaluates recorded connections against a change, with the same classes and grants as
  * `connectionChanges`. Each flow is evaluated only against the rules of the workload that recorded
- * it. A source that is still registered is evaluated with its current labels and
+ * it, and those that its host applies for a receiver. A source that is still registered is evaluated with its current labels and
  * addresses. A removed one is evaluated as a new workload with its recorded labels. Throws
  * FleetTooLargeError.
  */
@@ -62,6 +63,8 @@ export class RecordedConnections {
   readonly #verdicts = new Map<string, RecordedVerdict | undefined>();
   readonly #conditions = new Map<number, RecordedConditions>();
   readonly #names: readonly RecordedCaller["names"][];
+  readonly #parties: readonly RecordedCaller[];
+  readonly #denials: Readonly<Record<"before" | "after", RecordedDenials>>;
   readonly #isIpv6: readonly boolean[];
   readonly #members: readonly (readonly number[])[];
 
@@ -79,6 +82,12 @@ export class RecordedConnections {
     this.#fleet = placed.fleet;
     this.#members = placed.members;
     this.#names = callers.map(({ names }) => names);
+    this.#parties = callers;
+    const denials = new RecordedDenials(after, workloads);
+    this.#denials = {
+      before: before === after ? denials : new RecordedDenials(before, workloads),
+      after: denials,
+    };
     this.#isIpv6 = callers.map(({ source }) => isIpv6(source));
     const groups = this.#fleet
       .ruleGroups(workloads.length)
@@ -111,11 +120,11 @@ export class RecordedConnections {
     protocol: Protocol | undefined,
     port: number | undefined,
   ): RecordedOutcome {
-    return this.#outcome(
-      sender,
-      party,
-      this.#traffic(RuleDirection.OUTBOUND, party, protocol, port),
-    );
+    const traffic = this.#traffic(RuleDirection.OUTBOUND, party, protocol, port);
+    if (this.#receiverDenial("before", sender, party, traffic)) {
+      if (this.#receiverDenial("after", sender, party, traffic)) return "same";
+    } else if (this.#receiverDenial("after", sender, party, traffic)) return "closed";
+    return this.#outcome(sender, party, traffic);
   }
 
   /**
@@ -130,6 +139,8 @@ export class RecordedConnections {
     protocol: Protocol | undefined,
     port: number | undefined,
   ): boolean {
+    const traffic = this.#traffic(directionOf(way), party, protocol, port);
+    if (this.#receiverDenial("after", workload, party, traffic)) return true;
     const isDeny = ({ action, origin }: PolicyRule) => action === RuleAction.DENY && origin;
     if (!this.rulesOf(way, workload).some(isDeny)) return false;
     const { peers, byCondition } = this.#decide(way, workload, party, protocol, port);
@@ -151,6 +162,9 @@ export class RecordedConnections {
     protocol: Protocol | undefined,
     port: number | undefined,
   ): RecordedVerdict | undefined {
+    const traffic = this.#traffic(directionOf(way), party, protocol, port);
+    const denial = this.#receiverDenial("after", workload, party, traffic);
+    if (denial !== undefined) return { allowed: false, rule: denial.id };
     const [profile, names] = [this.profileOf(workload), this.#names[party]];
     const conditions = names ? `as ${this.#conditionsOf(profile, directionOf(way)).of(names)}` : "";
     const key = `${way} ${profile} ${this.#members[party]} ${protocol} ${port} ${conditions}`;
@@ -217,6 +231,16 @@ export class RecordedConnections {
         .flatMap((each) => this.#decisions(rules, traffic, peers, each))
         .flatMap(({ steps }) => steps.map(({ rule }) => rule));
     });
+  }
+
+  #receiverDenial(
+    side: "before" | "after",
+    sender: string,
+    party: number,
+    traffic: RecordedTraffic,
+  ): PolicyRule | undefined {
+    const called = traffic.direction === RuleDirection.OUTBOUND && this.#parties[party];
+    return called ? this.#denials[side].of(sender, called, traffic) : undefined;
   }
 
   #decide(...[way, workload, party, protocol, port]: Parameters<RecordedConnections["verdict"]>) {

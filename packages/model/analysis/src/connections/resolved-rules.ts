@@ -15,6 +15,10 @@ export class ResolvedRules {
     this.#peers = peers;
   }
 
+  get addressGroups(): RulesetCompiler["addressGroups"] {
+    return this.#compiler.addressGroups;
+  }
+
   /** Returns a ruleset's rules for both directions, in authored order. */
   of(ruleset: RulesetSpec): readonly PolicyRule[] {
     return this.#compiler.compile(ruleset);

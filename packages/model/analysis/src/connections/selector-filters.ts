@@ -6,6 +6,7 @@
 import { selectorTerms } from "@ringwall/labels";
 import {
   type Configuration,
+  isMachineGuest,
   type RulesetSpec,
   type SelectorSpec,
   type WorkloadSpec,
@@ -34,12 +35,12 @@ export function effectiveLabels(
   return workloadRoles({ ...configuration, inventory }, workloads).map(({ labels }) => labels);
 }
 
-/** Returns some workloads, each once, with the hosts of the containers among them. */
+/** Returns some workloads, each once, with the hosts of the VMs and containers among them. */
 export function withHosts(
   workloads: readonly WorkloadSpec[],
   find: (id: string) => readonly WorkloadSpec[],
 ): WorkloadSpec[] {
-  const hosts = workloads.flatMap(({ container, host }) => (container && host ? find(host) : []));
+  const hosts = workloads.flatMap((spec) => (isMachineGuest(spec) ? find(spec.host ?? "") : []));
   return [...new Set([...workloads, ...hosts])];
 }
 

@@ -20,7 +20,11 @@ export function allowReason({ rules, passedBy }: EndReport): string {
 }
 
 /** Explains why one end denies a connection. */
-export function denyReason({ deniedBy, passedBy, nearest }: EndReport): string {
+export function denyReason({
+  deniedBy,
+  passedBy,
+  nearest,
+}: Pick<EndReport, "deniedBy" | "passedBy" | "nearest">): string {
   if (deniedBy?.rule !== undefined) {
     const { formerHolders = [] } = deniedBy.rule;
     const former = formerHolders.length === 0 ? "" : `; ${formerHoldersText(formerHolders)}`;

@@ -51,8 +51,8 @@ export class RemoteAddresses {
       everyone.map(({ workload }) => workload),
     );
     for (const member of everyone) {
-      const admitted = addressesOf(member.workload, end.isInbound);
-      for (const address of addressesOf(member.workload, false)) {
+      const admitted = addressesOf(member.workload, { ...end, isAllow: true });
+      for (const address of addressesOf(member.workload, { ...end, isAllow: false })) {
         const at = positions.get(hostRoute(address) ?? "");
         if (at === undefined) continue;
         append(this.#holders, member, at);

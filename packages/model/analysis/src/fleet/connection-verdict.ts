@@ -10,6 +10,7 @@ import { withOtherFirewalls } from "./other-firewalls.ts";
 import { withPublishedPorts } from "./published-ports.ts";
 import { withQuarantines } from "./quarantine-effects.ts";
 import { type Decide, type Question, resolveQuestion } from "./question.ts";
+import { withReceiverDenials } from "./receiver-denials.ts";
 import { withSourceDrops } from "./source-drops.ts";
 import { withSourceNat } from "./source-nat.ts";
 import { translate } from "./translation.ts";
@@ -25,6 +26,7 @@ const STAGES: readonly ((question: Question, next: Decide) => ConnectionVerdict)
   withNameGaps,
   withUnknownAddresses,
   withClusterSources,
+  withReceiverDenials,
   withSourceNat,
   withOtherFirewalls,
 ];

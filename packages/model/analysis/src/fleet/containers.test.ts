@@ -65,7 +65,7 @@ const host = (id: string, address: string) => ({
   id,
   labels: { is: "docker" },
   addresses: [address, "172.18.0.1"],
-  attributes: bridgeAttributes(["172.18.0.1"]),
+  attributes: bridgeAttributes({ addresses: ["172.18.0.1"] }),
 });
 
 function container(service: string, on: string, last: number) {

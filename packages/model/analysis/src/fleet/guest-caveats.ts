@@ -12,6 +12,8 @@ export interface GuestCaveats {
   readonly masqueraded: readonly string[];
   /** Their host is quarantined. */
   readonly cutOff: readonly string[];
+  /** After a change, their host drops more of their calls to other hosts, because a deny there names them. */
+  readonly newlyDenied?: readonly string[];
 }
 
 /** Finds such guests among the ends of some connections. Returns undefined if there are none. */
@@ -45,6 +47,7 @@ export function guestCaveatLines(caveats: GuestCaveats | undefined): string[] {
   return [
     ...line("guests that may not be filtered, whatever their mode", caveats?.notFiltered),
     ...line("masqueraded guests, which other hosts treat as their host", caveats?.masqueraded),
+    ...line("masqueraded guests that a deny now stops at their own host", caveats?.newlyDenied),
     ...line("guests that their host's quarantine cuts off", caveats?.cutOff),
   ];
 }

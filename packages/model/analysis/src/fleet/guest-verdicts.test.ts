@@ -49,7 +49,7 @@ priority: 6
 scope: is=vm|db
 outbound: [{ action: deny, peers: [{ cidr: 0.0.0.0/0 }, { cidr: "::/0" }], entries: [tcp/6-7, udp/67] }]
 `;
-const BRIDGE = { attributes: bridgeAttributes(["10.1.0.1"]) };
+const BRIDGE = { attributes: bridgeAttributes({ addresses: ["10.1.0.1"] }) };
 const WORKLOADS = [
   { id: "db", addresses: ["10.0.0.2", "fd00::2"] },
   { id: "hv", addresses: ["10.0.0.1", "fd00::1", "10.1.0.1"], ...BRIDGE },

@@ -80,7 +80,7 @@ function holderOf(fleet: FleetModel, route: string, other: string): string | und
   // Many hosts have the same bridge address. To a guest, it means its own host.
   const host = fleet.recordOf(other)?.host;
   if (holders.some(({ id }) => id === host)) return host;
-  // A quarantined host is no peer at such an address, but its own rules still apply there.
+  // A host is no peer at such an address, but its own rules still apply there.
   const isBridge = first.bridgeAddresses?.includes(bareAddress(route));
   return holders.length === 1 && isBridge ? first.id : undefined;
 }

@@ -2,6 +2,7 @@ import type { SitePeers } from "../peers/site-peers.ts";
 import { mayNameWideSets, type WideSets } from "../peers/wide-sets.ts";
 import type { RouteDecisions } from "../routes/decisions.ts";
 import type { RouteStore } from "../routes/route-store.ts";
+import type { ReceiverDenials } from "../rules/receiver-denials.ts";
 import type { RuleLists } from "../rules/rule-lists.ts";
 import type { RulesetStore } from "../rules/ruleset-store.ts";
 import { DirtySet } from "../store/dirty-set.ts";
@@ -21,6 +22,7 @@ interface PolicyClassesDeps {
   readonly rulesetStore: RulesetStore;
   readonly containers: Containers;
   readonly decisions: RouteDecisions;
+  readonly denials: ReceiverDenials;
   readonly fleet: Fleet;
   readonly lists: RuleLists;
   readonly roles: Roles;
@@ -71,11 +73,12 @@ export class PolicyClasses {
 
   /** Assigns a workload to its class. Returns true if the class changed. */
   assign(workload: number): boolean {
-    const { containers, fleet, lists, roles, routes, wideSets } = this.#deps;
+    const { containers, denials, fleet, lists, roles, routes, wideSets } = this.#deps;
     const before = this.of(workload);
     const set = roles.sets.of(workload);
-    const markers = containers.markersOf(fleet.name(workload));
-    const list = set === NO_LIST ? undefined : lists.of(set, markers);
+    // Only hosts have markers, and only guests have denials.
+    const own = containers.markersOf(fleet.name(workload)) ?? denials.of(workload);
+    const list = set === NO_LIST ? undefined : lists.of(set, own);
     const after =
       list &&
       this.#intern({

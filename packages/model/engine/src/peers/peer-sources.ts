@@ -14,13 +14,15 @@ const KINDS = 3;
 
 /**
  * What a source's selectors match besides the live addresses that other hosts see.
- * - `routable`: the local addresses of guests that other hosts may route to.
- * - `expired`: those, and the addresses of expired workloads.
+ * - `routable`: for an outbound allow rule, the local addresses of guests that other hosts may route to, and
+ *   on a site its host's bridge addresses.
+ * - `expired`: for an inbound deny or pass rule, those local addresses, and the addresses of expired workloads.
+ * - `all`: for an outbound deny or pass rule, all of these.
  */
-export type Reach = "plain" | "routable" | "expired";
+export type Reach = "plain" | "routable" | "expired" | "all";
 
-/** These negative terms precede the others in a source that is not plain. */
-const REACH_TERMS = { routable: -2, expired: -1 } as const;
+/** These negative terms precede the others in a source that is not plain. None is a multiple of `KINDS`. */
+const REACH_TERMS = { all: -4, routable: -2, expired: -1 } as const;
 
 type Kind = typeof SELECTOR | typeof GROUP | typeof PREFIX;
 
@@ -76,6 +78,11 @@ export class PeerSources {
     }
     this.#references.retain(source);
     return source;
+  }
+
+  /** Takes one more reference to a source. */
+  keep(source: number): void {
+    this.#references.retain(source);
   }
 
   release(source: number): void {
@@ -140,7 +147,12 @@ export class PeerSources {
 
   /** True if a source's selectors also select expired workloads. */
   includesExpired(source: number): boolean {
-    return this.#terms.length(source) > 0 && this.#terms.at(source, 0) === REACH_TERMS.expired;
+    return this.includesRoutable(source) && this.#terms.at(source, 0) !== REACH_TERMS.routable;
+  }
+
+  /** True if a source's selectors also match the bridge addresses of a site's own host. */
+  includesGateways(source: number): boolean {
+    return this.includesRoutable(source) && this.#terms.at(source, 0) !== REACH_TERMS.expired;
   }
 
   /** True if a source's selectors also match the local addresses that other hosts may route to. */

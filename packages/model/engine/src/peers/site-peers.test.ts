@@ -88,3 +88,26 @@ it("changes only one host's policies when its container moves to another address
   ]);
   expect([...heads.keys()].sort()).toEqual(["b", "db-b"]);
 });
+
+it("matches a host at its private bridge only in the outbound rules of its own guests", () => {
+  const peers = [{ workloads: { role: ["api"] } }];
+  const bridges = { bridgeAddresses: ["172.18.0.1", "10.88.0.1"], routedBridges: ["10.88.0.1"] };
+  const addresses = ["10.0.0.4", ...bridges.bridgeAddresses];
+  const docker = { ...host("d", ""), labels: { role: "api" }, addresses, ...bridges };
+  const fleet = [docker, { ...host("db-d", "10.88.0.2"), labels: { role: "db" }, host: "d" }];
+  expect(naming("172.18.0.1", { rules: [API] }, fleet)).toEqual([]);
+  expect(naming("10.88.0.1", { rules: [API] }, fleet)).toEqual(["a", "b", "c", "db-d"]);
+  for (const action of ["allow", "deny"] as const) {
+    const outbound = [{ ...API, peers, action }];
+    expect(naming("172.18.0.1", { tier: "admin", outbound }, fleet)).toEqual(["db-d"]);
+  }
+});
+
+it("hides another host's guest in a host's private subnet, also from its denials", () => {
+  const { local: _, ...api } = guest("api", "b", "192.168.122.2");
+  const hypervisor = { ...host("d", "10.0.0.4"), privateSubnets: ["192.168.122.0/24"] };
+  for (const action of ["allow", "deny"] as const) {
+    const lists = { tier: "admin", rules: [{ ...API, action }] } as const;
+    expect(naming("192.168.122.2", lists, [api, hypervisor])).toEqual(["a", "b", "c"]);
+  }
+});

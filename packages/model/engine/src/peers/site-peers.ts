@@ -1,10 +1,12 @@
 import type { WireWriter } from "@ringwall/rendered";
+import { RuleTier } from "@ringwall/wire";
 import type { PolicyClass } from "../bodies/policy-class.ts";
 import { IdAllocator } from "../store/id-allocator.ts";
 import type { StringInterner } from "../store/string-interner.ts";
 import { type FlushPhase, StringSets } from "../store/string-sets.ts";
-import type { Site } from "../workloads/sites.ts";
+import type { Site, Sites } from "../workloads/sites.ts";
 import { PEER_SET_TYPE, type PeerSets } from "./peer-sets.ts";
+import type { PeerSources } from "./peer-sources.ts";
 
 /** The peer sets of some policies, by source. */
 export type PeerView = Pick<StringSets, "size" | "bytes" | "digest" | "object">;
@@ -23,24 +25,30 @@ interface Variant extends Record<FlushPhase, number> {
 
 interface SitePeersDeps {
   readonly peers: PeerSets;
+  readonly sites: Sites;
+  readonly sources: PeerSources;
   readonly texts: StringInterner;
   readonly writer: WireWriter;
 }
 
 /**
- * Maintains the peer sets of sites. They can differ from the common ones only at the site's local
- * addresses, and a set is copied only while it does.
+ * Maintains the peer sets of sites. They can differ from the common ones only at the addresses that the site
+ * takes, and a set is copied only while it does.
  */
 export class SitePeers {
   readonly sets: StringSets;
   readonly #peers: PeerSets;
+  readonly #sites: Sites;
+  readonly #sources: PeerSources;
   readonly #ids = new IdAllocator();
   readonly #variants = new Map<Site, Map<number, Variant>>();
   /** The variants that have got or lost their copy in this flush. */
   readonly #switched = new Set<Variant>();
   #flush = 1;
 
-  constructor({ peers, texts, writer }: SitePeersDeps) {
+  constructor({ peers, sites, sources, texts, writer }: SitePeersDeps) {
+    this.#sites = sites;
+    this.#sources = sources;
     this.#peers = peers;
     this.sets = new StringSets({ type: PEER_SET_TYPE, texts, writer });
   }
@@ -70,7 +78,9 @@ export class SitePeers {
   /** Brings a class's sets up to date. Call it after the common sets have been updated. */
   update({ site, list }: PolicyClass): void {
     if (site === undefined) return;
-    for (const { source } of list.rules) {
+    for (const { source, ordering } of list.rules) {
+      // These have no selectors, and can have many prefixes.
+      if (ordering?.tier === RuleTier.RECEIVER) continue;
       const variant = this.#variants.get(site)?.get(source);
       if (variant === undefined || variant.checkedIn === this.#flush) continue;
       variant.checkedIn = this.#flush;
@@ -107,11 +117,15 @@ export class SitePeers {
     this.#switched.clear();
   }
 
-  #refresh({ holders }: Site, source: number, variant: Variant): void {
+  #refresh(site: Site, source: number, variant: Variant): void {
     const common = this.#peers.sets;
-    const differing = [...holders.keys()].filter(
-      (text) => common.has(source, text) !== this.#peers.includes(source, text, holders.of(text)),
-    );
+    const isAllow = !this.#sources.includesExpired(source);
+    const taken = this.#sites.takenOn(site, this.#sources.includesGateways(source), isAllow);
+    const differing: number[] = [];
+    for (const [text, holders] of taken) {
+      if (common.has(source, text) !== this.#peers.includes(source, text, holders))
+        differing.push(text);
+    }
     const madeFrom = differing.length === 0 ? "" : `${common.digest(source)} ${differing}`;
     if (madeFrom === variant.madeFrom) return;
     if (madeFrom === "" || variant.madeFrom === "") {

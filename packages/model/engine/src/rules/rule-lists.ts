@@ -37,9 +37,9 @@ export class RuleLists {
     return this.#keys.size;
   }
 
-  /** The list of a label set. With a host's own `markers`, only the caller's reference keeps it. */
-  of(set: number, markers?: Ruleset): RuleList {
-    if (markers !== undefined) return this.#intern(set, markers);
+  /** The list of a label set. With a workload's `own` rules, only the caller's reference keeps it. */
+  of(set: number, own?: Ruleset): RuleList {
+    if (own !== undefined) return this.#intern(set, own);
     const known = itemAt(this.#lists, this.#ofSet.at(set) - 1);
     if (known !== undefined) return known;
     const list = this.#intern(set);
@@ -73,10 +73,10 @@ export class RuleLists {
     }
   }
 
-  #intern(set: number, markers?: Ruleset): RuleList {
+  #intern(set: number, own?: Ruleset): RuleList {
     const indexes = this.#indexes;
     indexes.clear();
-    if (markers !== undefined) indexes.push(markers.index);
+    if (own !== undefined) indexes.push(own.index);
     for (let at = this.#labels.selectorCount(set) - 1; at >= 0; at--) {
       const selector = this.#labels.selectorAt(set, at);
       for (let index = this.#rulesetStore.countOfScope(selector) - 1; index >= 0; index--) {

@@ -1,4 +1,9 @@
-import { compileDependencies, type EntrySpec, type RulesetSpec } from "@ringwall/policy";
+import {
+  compileDependencies,
+  type EntrySpec,
+  namesWorkloads,
+  type RulesetSpec,
+} from "@ringwall/policy";
 import type { LabelIndex } from "../labels/label-index.ts";
 import type { PeerSources } from "../peers/peer-sources.ts";
 import { DirtySet } from "../store/dirty-set.ts";
@@ -8,13 +13,15 @@ import { Links } from "../store/links.ts";
 import { Membership, NO_LIST } from "../store/membership.ts";
 import { SetMultimap } from "../store/set-multimap.ts";
 import { StringIndex } from "../store/string-index.ts";
-import { type CompileDeps, compileRules, type Ruleset } from "./ruleset.ts";
+import { type CompileDeps, type CompiledRule, compileRules, type Ruleset } from "./ruleset.ts";
 
 /** Characters of a ruleset's name that are hashed. */
 const NAME_LENGTH = 128;
 
 /** Holds the compiled rulesets and the services and address groups that they refer to. */
 export class RulesetStore {
+  /** The rulesets with an inbound deny that names workloads. */
+  readonly denying = new Set<Ruleset>();
   readonly #labels: LabelIndex;
   readonly #sources: PeerSources;
   readonly #plans: CompileDeps;
@@ -45,8 +52,12 @@ export class RulesetStore {
       addressGroups: this.#groups,
       sources,
       ports: new Map(),
-      hasRoutable: false,
+      hasOutboundOnly: false,
     };
+  }
+
+  get addressGroups(): ReadonlyMap<string, readonly string[]> {
+    return this.#groups;
   }
 
   ruleset(index: number): Ruleset | undefined {
@@ -81,8 +92,10 @@ export class RulesetStore {
     this.remove(spec.name);
     const index = this.#ids.allocate();
     const scope = this.#labels.holdSelector(spec.scope);
-    const { rules, closesInbound, closedIn } = compileRules(spec, this.#plans);
-    this.#rulesets[index] = { index, spec, scope, rules, closesInbound, closedIn };
+    const { rules, closesInbound, closedIn, tiered } = compileRules(spec, this.#plans);
+    const ruleset = { index, spec, scope, rules, closesInbound, closedIn, tiered };
+    this.#rulesets[index] = ruleset;
+    if (tiered.some(namesWorkloads)) this.denying.add(ruleset);
     this.#byName.add(spec.name, index);
     this.#byScope.move(index, scope);
     for (const { source } of rules) this.#bySource.link(source, index);
@@ -92,11 +105,27 @@ export class RulesetStore {
     this.#touchedScopes.add(scope);
   }
 
+  /** Makes a ruleset without a scope from rules that no document has. It lasts until `retire`. */
+  adopt(rules: readonly CompiledRule[]): Ruleset {
+    const index = this.#ids.allocate();
+    const spec = { name: "", scope: {} };
+    const parts = { rules, closesInbound: false, closedIn: undefined, tiered: [] };
+    const ruleset = { index, spec, scope: NO_LIST, ...parts };
+    this.#rulesets[index] = ruleset;
+    for (const { source } of rules) this.#sources.keep(source);
+    return ruleset;
+  }
+
+  retire(adopted: Ruleset): void {
+    this.#retired.push(adopted);
+  }
+
   /** Removes a ruleset, if present. */
   remove(name: string): void {
     const ruleset = this.find(name);
     if (ruleset === undefined) return;
     const { index, scope, spec } = ruleset;
+    this.denying.delete(ruleset);
     this.#byName.remove(name, index);
     this.#byScope.move(index, NO_LIST);
     const { services, addressGroups } = compileDependencies(spec);
@@ -129,10 +158,10 @@ export class RulesetStore {
     for (const user of [...this.#groupUsers.of(name)]) this.put(user);
   }
 
-  /** Sets `CompileDeps.hasRoutable`. If it changes, recompiles the rulesets with outbound rules. */
-  defineRoutable(hasRoutable: boolean): void {
-    if (hasRoutable === this.#plans.hasRoutable) return;
-    this.#plans.hasRoutable = hasRoutable;
+  /** Sets `CompileDeps.hasOutboundOnly`. If it changes, recompiles the rulesets with outbound rules. */
+  defineOutboundOnly(hasOutboundOnly: boolean): void {
+    if (hasOutboundOnly === this.#plans.hasOutboundOnly) return;
+    this.#plans.hasOutboundOnly = hasOutboundOnly;
     const users = this.#rulesets.flatMap((each) =>
       each?.spec.outbound && this.#byName.find(each.spec.name) === each.index ? each.spec : [],
     );
@@ -150,7 +179,7 @@ export class RulesetStore {
       this.#bySource.dropRight(index);
       for (const { source } of rules) this.#sources.release(source);
       if (closedIn !== undefined) this.#sources.release(closedIn.source);
-      this.#labels.releaseSelector(scope);
+      if (scope !== NO_LIST) this.#labels.releaseSelector(scope);
       this.#rulesets[index] = undefined;
       this.#ids.free(index);
     }

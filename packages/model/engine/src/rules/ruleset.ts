@@ -18,6 +18,7 @@ import {
 import type { PeerSources, Reach } from "../peers/peer-sources.ts";
 
 const NO_NAMES: readonly string[] = [];
+const NO_RULES: readonly PolicyRule[] = [];
 const NO_TYPES: IcmpTypes = { icmpTypes: [], icmpv6Types: [] };
 
 /** A rule compiled for one protocol. Its peers are resolved separately, through `source`. */
@@ -50,6 +51,8 @@ interface CompiledRules {
    * it, so that a configuration without a baseline tier pays nothing for it.
    */
   readonly closedIn: CompiledRule | undefined;
+  /** What the ruleset contributes to `rulesUpToDenials`. */
+  readonly tiered: readonly PolicyRule[];
 }
 
 /** A compiled ruleset. Immutable: an edit creates a new one. */
@@ -64,8 +67,8 @@ export interface Ruleset extends CompiledRules {
 export interface CompileDeps extends CompileContext {
   readonly sources: PeerSources;
   readonly ports: Map<string, readonly EntryPorts[]>;
-  /** False while no guest may be routed to at a local address. Both directions then share sources. */
-  hasRoutable: boolean;
+  /** False while no address counts in outbound rules only. Both directions then share sources. */
+  hasOutboundOnly: boolean;
 }
 
 /** Returns a rule's id in the rendered policy. */
@@ -87,6 +90,7 @@ export function compileRules(spec: RulesetSpec, deps: CompileDeps): CompiledRule
     rules: own.map((rule) => compileRule(rule, spec, deps)),
     closesInbound: own.length < all.length,
     closedIn: followsClosedIn ? compileRule(CLOSED_IN, spec, deps) : undefined,
+    tiered: spec.tier === undefined ? NO_RULES : own,
   };
 }
 
@@ -117,10 +121,11 @@ function compileRule(rule: PolicyRule, spec: RulesetSpec, deps: CompileDeps): Co
   };
 }
 
-function reachOf({ action, direction }: PolicyRule, { hasRoutable }: CompileDeps): Reach {
+function reachOf({ action, direction }: PolicyRule, { hasOutboundOnly }: CompileDeps): Reach {
+  const isOutbound = hasOutboundOnly && direction === RuleDirection.OUTBOUND;
   // Neither expiry, revocation nor masquerading may lift a denial.
-  if (action !== RuleAction.ALLOW) return "expired";
-  return hasRoutable && direction === RuleDirection.OUTBOUND ? "routable" : "plain";
+  if (action !== RuleAction.ALLOW) return isOutbound ? "all" : "expired";
+  return isOutbound ? "routable" : "plain";
 }
 
 /**

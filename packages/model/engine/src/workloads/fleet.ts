@@ -34,6 +34,8 @@ interface FleetDeps {
   readonly cluster: ClusterView;
   readonly clusterCallers: ClusterCallers;
   readonly containers: Containers;
+  /** Told of changes, although it depends on the fleet. */
+  readonly denials: { touch(spec: WorkloadSpec | undefined, set: number): void; touchAll(): void };
   readonly inventory: Inventory;
   readonly quarantines: Quarantines;
   readonly roles: Roles;
@@ -221,13 +223,14 @@ export class Fleet {
       this.#withdraw(workload, this.#presentSpec(workload), roles.sets.of(workload));
     }
     quarantines.isolation = next;
+    this.#deps.denials.touchAll();
     for (const workload of affected) {
       if (pause.isDue(1)) yield;
       this.#publish(workload, this.#presentSpec(workload), roles.sets.of(workload));
     }
   }
 
-  /** Re-evaluates the workloads of the hosts that start or stop having local addresses, or get another kind of agent. */
+  /** Re-evaluates the workloads of the hosts whose sites change their extent, or that get another kind of agent. */
   *applySites(perStep: number): Generator<void, void> {
     const { clusterCallers, roles, sites, wideHosts } = this.#deps;
     const toggled = new Set([
@@ -274,7 +277,7 @@ export class Fleet {
 
   /** Applies one workload's change, and marks the peer sets and buckets that it may affect. */
   #applyChange(workload: number, former?: WorkloadSpec, spec?: WorkloadSpec): void {
-    const { cluster, containers, quarantines, roles, sites } = this.#deps;
+    const { cluster, containers, denials, quarantines, roles } = this.#deps;
     cluster.defineZone(this.name(workload), spec?.labels[ZONE_LABEL]);
     this.#deps.clusterCallers.defineNode(this.name(workload), former, spec);
     this.#deps.wideHosts.define(this.name(workload), spec);
@@ -284,11 +287,12 @@ export class Fleet {
     if (spec === undefined) roles.remove(workload);
     else roles.assign(workload, spec);
     const after = roles.sets.of(workload);
+    denials.touch(former, before);
+    denials.touch(spec, after);
     if (before === after && isSameToOthers(former, spec)) return;
     if (former !== undefined) quarantines.track(workload, former, "delete");
     if (spec !== undefined) quarantines.track(workload, spec, "add");
     this.#withdraw(workload, former, before);
-    sites.put(workload, spec);
     this.#publish(workload, spec, after);
     if (former?.isLapsed === spec?.isLapsed) return;
     for (const guest of this.#lapsedGuests.of(this.name(workload)))
@@ -308,12 +312,14 @@ export class Fleet {
       this.#holders.remove(text, workload);
       texts.release(text);
     }
+    this.#deps.sites.remove(workload);
   }
 
   /** Adds a workload with label set `set` to the buckets and peer sets. */
   #publish(workload: number, spec: WorkloadSpec | undefined, set: number): void {
     if (spec === undefined) return;
-    const { buckets, quarantines, texts } = this.#deps;
+    const { buckets, quarantines, sites, texts } = this.#deps;
+    sites.add(workload, spec, quarantines.isolation);
     buckets.count(workload, spec, set, 1);
     this.#expired.put(workload, spec.presence === "expired" ? 1 : 0);
     if (spec.isLapsed && spec.host) this.#lapsedGuests.add(spec.host, workload);
@@ -343,6 +349,9 @@ function isSameToOthers(former?: WorkloadSpec, spec?: WorkloadSpec): boolean {
     former?.node === spec?.node &&
     (former && isHostedPod(former)) === (spec && isHostedPod(spec)) &&
     deepEqual(former?.bridgeAddresses, spec?.bridgeAddresses) &&
+    deepEqual(former?.routedBridges, spec?.routedBridges) &&
+    deepEqual(former?.privateSubnets, spec?.privateSubnets) &&
+    (former?.container === undefined) === (spec?.container === undefined) &&
     deepEqual(former?.local, spec?.local) &&
     deepEqual(former?.rows, spec?.rows)
   );

@@ -102,7 +102,13 @@ export class Roles {
     const hasMoved = site !== this.siteOf(workload);
     if (site !== undefined) this.#sites.set(workload, site);
     else if (hasMoved) this.#sites.delete(workload);
-    const called = routes.enter(workload, set, outbounds, spec, site?.id ?? "");
+    const called = routes.enter(
+      workload,
+      set,
+      outbounds,
+      spec,
+      site?.extent === "routes" ? site.id : "",
+    );
     // A site's peers differ from the common ones.
     const takesWideSets = site === undefined && this.#deps.wideHosts.serves(spec);
     const hasNewForm = called || hasMoved || takesWideSets !== this.takesWideSets(workload);

@@ -1,52 +1,89 @@
-import { siteOf, type WorkloadSpec } from "@ringwall/policy";
+import {
+  exposedAddresses,
+  type Isolation,
+  isMachineGuest,
+  siteOf,
+  type WorkloadSpec,
+} from "@ringwall/policy";
 import { IdAllocator } from "../store/id-allocator.ts";
 import { SetMultimap } from "../store/set-multimap.ts";
 import type { StringInterner } from "../store/string-interner.ts";
+import { ExposedAddresses } from "./exposed-addresses.ts";
 
-/** A host with guests that have local addresses. Its policies and theirs differ from all others. */
+/**
+ * Whose policies differ from the common ones.
+ * - `guests`: only the host's bridge addresses have another meaning, which is in its guests' outbound rules.
+ * - `peers`: the host's too, because it has other hosts' guests' addresses on its own links.
+ * - `routes`: their routes too, because it has guests with local addresses.
+ */
+type Extent = "none" | "guests" | "peers" | "routes";
+
+/** A host with its VMs and containers, or with private bridges. */
 export interface Site {
   readonly index: number;
   /** The host's id. */
   readonly id: string;
+  readonly guests: Set<number>;
   /** The guests at each local address. */
   readonly holders: SetMultimap<number, number>;
-  /** True if the site had such guests at the last `takeToggled`. */
-  isActive: boolean;
+  /** The guests at each of their other addresses. */
+  readonly visible: SetMultimap<number, number>;
+  /** Set if the host has private bridges. */
+  host: Member | undefined;
+  /** As of the last `takeToggled`. */
+  extent: Extent;
 }
 
-interface LocalGuest {
+/** What a workload contributes to its site. */
+interface Member {
+  readonly workload: number;
   readonly site: Site;
-  readonly texts: readonly number[];
+  readonly local: readonly number[];
+  readonly visible: readonly number[];
+  readonly exposed: readonly number[];
   readonly mayBeRouted: boolean;
+  /** A host's addresses on its private bridges, and the subnets of those. */
+  readonly gateways: readonly number[];
+  readonly subnets: readonly string[];
 }
 
-/** Indexes the local addresses by site. It is empty in a fleet without any. */
+/** Indexes the addresses that have a meaning of their own on some host. It is empty in a fleet without any. */
 export class Sites {
   readonly #texts: StringInterner;
   readonly #ids = new IdAllocator();
   readonly #byId = new Map<string, Site>();
-  readonly #guests = new Map<number, LocalGuest>();
-  #routable = 0;
-  /** The sites whose guests have changed in this flush. */
+  readonly #members = new Map<number, Member>();
+  readonly #exposed: ExposedAddresses;
+  readonly #bySubnet = new SetMultimap<string, Site>();
+  /** The guests that have each address as one that is not local. */
+  readonly #byVisible = new SetMultimap<number, Member>();
+  #outboundOnly = 0;
+  /** The sites whose addresses have changed in this flush. */
   #changed = new Set<Site>();
 
   constructor(texts: StringInterner) {
     this.#texts = texts;
+    this.#exposed = new ExposedAddresses(texts);
   }
 
   get changed(): ReadonlySet<Site> {
     return this.#changed;
   }
 
-  /** True if some local address belongs to a guest that other hosts may route to. */
-  get hasRoutable(): boolean {
-    return this.#routable > 0;
+  /** True if some address counts in outbound rules only: a bridge's, or that of a guest that may be routed to. */
+  get hasOutboundOnly(): boolean {
+    return this.#outboundOnly > 0;
+  }
+
+  all(): Iterable<Site> {
+    return this.#byId.values();
   }
 
   /** Returns the site whose policies a workload gets, or undefined if it gets the common ones. */
   of(spec: WorkloadSpec): Site | undefined {
     const site = this.#byId.size === 0 ? undefined : this.#byId.get(siteOf(spec));
-    return site?.isActive ? site : undefined;
+    const isCommon = site?.extent === "none" || (site?.extent === "guests" && !spec.host);
+    return isCommon ? undefined : site;
   }
 
   /** Returns the guests with local addresses on a host. */
@@ -59,36 +96,83 @@ export class Sites {
 
   /** True if the peer sets that sites share leave out this address of a workload. */
   hides(workload: number, text: number, keepsRoutable: boolean): boolean {
-    const guest = this.#guests.size === 0 ? undefined : this.#guests.get(workload);
+    const guest = this.#members.size === 0 ? undefined : this.#members.get(workload);
     if (guest === undefined || (keepsRoutable && guest.mayBeRouted)) return false;
-    return guest.texts.includes(text);
+    return guest.local.includes(text);
   }
 
-  /** Takes a workload that has changed, or with `undefined`, one that was removed. */
-  put(workload: number, spec: WorkloadSpec | undefined): void {
-    if (this.#guests.size > 0) this.#remove(workload);
-    if (spec?.local === undefined) return;
+  /** Returns the addresses that stand only for a site's own workloads in a rule there, each with those. */
+  takenOn(site: Site, isOutbound: boolean, isAllow: boolean): Map<number, ReadonlySet<number>> {
+    const { host, holders, visible } = site;
+    const taken = new Map<number, ReadonlySet<number>>();
+    // Either guest may be the one that calls from a shared address, so a denial of the other stays.
+    for (const text of isAllow ? this.#shared(site) : []) taken.set(text, visible.of(text));
+    for (const subnet of host?.subnets ?? []) {
+      for (const text of this.#exposed.within(subnet)) taken.set(text, visible.of(text));
+    }
+    if (host && isOutbound)
+      for (const text of host.gateways) taken.set(text, new Set([host.workload]));
+    for (const text of holders.keys()) taken.set(text, holders.of(text));
+    return taken;
+  }
+
+  /** Takes a workload that is new, or was removed for a change. */
+  add(workload: number, spec: WorkloadSpec, isolation: Isolation): void {
+    const isGuest = isMachineGuest(spec);
+    const gateways = spec.bridgeAddresses ? isolation.gatewayAddresses(spec) : [];
+    const subnets = (spec.host === undefined && spec.privateSubnets) || [];
+    if (!isGuest && gateways.length + subnets.length === 0) return;
     const id = siteOf(spec);
-    const site = this.#byId.get(id) ?? {
+    const site = this.#byId.getOrInsertComputed(id, () => ({
       index: this.#ids.allocate(),
       id,
+      guests: new Set(),
       holders: new SetMultimap(),
-      isActive: false,
+      visible: new SetMultimap(),
+      host: undefined,
+      extent: "none",
+    }));
+    const addresses = isGuest ? isolation.peerAddresses(spec) : [];
+    const local = spec.local?.addresses ?? [];
+    const hold = (some: readonly string[]) => this.#texts.holdCidrs(some);
+    const member = {
+      workload,
+      site,
+      local: hold(local),
+      visible: hold(addresses.filter((address) => !local.includes(address))),
+      exposed: hold(exposedAddresses({ ...spec, addresses })),
+      mayBeRouted: spec.local?.mayBeRouted === true,
+      gateways: hold(gateways),
+      subnets,
     };
-    const { addresses, mayBeRouted } = spec.local;
-    const texts = this.#texts.holdCidrs(addresses);
-    for (const text of texts) site.holders.add(text, workload);
-    this.#byId.set(id, site);
-    this.#guests.set(workload, { site, texts, mayBeRouted });
-    if (mayBeRouted) this.#routable += 1;
-    this.#changed.add(site);
+    this.#members.set(workload, member);
+    if (isGuest) site.guests.add(workload);
+    else site.host = member;
+    this.#track(member, "add");
   }
 
-  /** Returns the ids of the sites that have got their first such guest, or lost their last one. */
+  remove(workload: number): void {
+    const member = this.#members.size === 0 ? undefined : this.#members.get(workload);
+    if (member === undefined) return;
+    const { site, local, visible, exposed, gateways } = member;
+    this.#track(member, "delete");
+    this.#members.delete(workload);
+    if (!site.guests.delete(workload)) site.host = undefined;
+    for (const text of [...local, ...visible, ...exposed, ...gateways]) this.#texts.release(text);
+  }
+
+  /** Returns the ids of the sites whose extent has changed. */
   takeToggled(): ReadonlySet<string> {
-    const toggled = [...this.#changed].filter((site) => site.isActive !== site.holders.size > 0);
-    for (const site of toggled) site.isActive = !site.isActive;
-    return new Set(toggled.map(({ id }) => id));
+    for (const subnet of this.#exposed.takeChanged()) {
+      for (const site of this.#bySubnet.of(subnet)) this.#changed.add(site);
+    }
+    const toggled = new Set<string>();
+    for (const site of this.#changed) {
+      const extent = this.#extentOf(site);
+      if (extent !== site.extent) toggled.add(site.id);
+      site.extent = extent;
+    }
+    return toggled;
   }
 
   /** Marks every site as changed. */
@@ -96,25 +180,43 @@ export class Sites {
     if (this.#changed.size < this.#byId.size) this.#changed = new Set(this.#byId.values());
   }
 
-  /** Frees the sites without such guests. */
+  /** Frees the sites without members. */
   sweep(): void {
-    for (const { index, id, isActive } of this.#changed) {
-      if (isActive) continue;
+    for (const { index, id, guests, host } of this.#changed) {
+      if (guests.size > 0 || host !== undefined) continue;
       this.#byId.delete(id);
       this.#ids.free(index);
     }
     this.#changed.clear();
   }
 
-  #remove(workload: number): void {
-    const guest = this.#guests.get(workload);
-    if (guest === undefined) return;
-    for (const text of guest.texts) {
-      guest.site.holders.delete(text, workload);
-      this.#texts.release(text);
+  #extentOf(site: Site): Extent {
+    const { host, holders } = site;
+    // Asking for every subnet also makes `takeChanged` follow it.
+    const used = host?.subnets.filter((subnet) => this.#exposed.within(subnet).size > 0) ?? [];
+    if (holders.size > 0) return "routes";
+    if (used.length > 0 || this.#shared(site).length > 0) return "peers";
+    return host?.gateways.length ? "guests" : "none";
+  }
+
+  /** Returns the addresses of a site's guests that are not local, and that a guest of another host has too. */
+  #shared({ visible, guests }: Site): number[] {
+    return [...visible.keys()].filter((text) => !this.#exposed.holdersOf(text).isSubsetOf(guests));
+  }
+
+  #track(member: Member, action: "add" | "delete"): void {
+    const { workload, site, mayBeRouted, gateways } = member;
+    for (const text of member.local) site.holders[action](text, workload);
+    for (const text of member.visible) {
+      site.visible[action](text, workload);
+      this.#byVisible[action](text, member);
     }
-    this.#guests.delete(workload);
-    if (guest.mayBeRouted) this.#routable -= 1;
-    this.#changed.add(guest.site);
+    for (const text of member.exposed) {
+      this.#exposed.track(text, workload, action);
+      for (const other of this.#byVisible.of(text)) this.#changed.add(other.site);
+    }
+    for (const subnet of member.subnets) this.#bySubnet[action](subnet, site);
+    if (mayBeRouted || gateways.length > 0) this.#outboundOnly += action === "add" ? 1 : -1;
+    this.#changed.add(site);
   }
 }

@@ -1,4 +1,5 @@
 import { packetCidr } from "@ringwall/addresses";
+import { privateAddresses } from "../bridges.ts";
 import { visibleAddresses } from "../locality.ts";
 import type { Configuration, RowSpec, WorkloadSpec } from "../model.ts";
 import { findQuarantines, hasStandardRulesets, type Quarantine } from "./rulesets.ts";
@@ -44,13 +45,22 @@ export class Isolation {
   }
 
   /**
-   * Returns the addresses that a selector of the workload matches. A quarantined host loses those of
-   * its container bridges, because other hosts use the same ones. A host gains nothing by falsely
-   * marking an address: no selector allows it either, and a recorded address stays denied.
+   * Returns the addresses that a selector of the workload matches on other hosts. A host lacks those of
+   * its private bridges, because other machines use the same ones, and under a quarantine those of all its
+   * bridges. A host gains nothing by falsely marking an address: no selector allows it either, and a
+   * recorded address stays denied.
    */
-  peerAddresses({ id, addresses, bridgeAddresses }: WorkloadSpec): readonly string[] {
-    if (bridgeAddresses === undefined || !this.workloads.has(id)) return addresses;
-    return addresses.filter((address) => !bridgeAddresses.includes(address));
+  peerAddresses(spec: WorkloadSpec): readonly string[] {
+    const { id, addresses, bridgeAddresses } = spec;
+    if (bridgeAddresses === undefined) return addresses;
+    const hidden = this.workloads.has(id) ? bridgeAddresses : privateAddresses(spec);
+    return addresses.filter((address) => !hidden.includes(address));
+  }
+
+  /** Returns the further addresses at which the outbound rules of a host's guests match that host. */
+  gatewayAddresses(spec: WorkloadSpec): readonly string[] {
+    if (this.workloads.has(spec.id)) return [];
+    return privateAddresses(spec).filter((address) => spec.addresses.includes(address));
   }
 
   /** Returns why routes leave out one address of a service row, or undefined if they use it. */
@@ -68,15 +78,15 @@ export class Isolation {
   }
 }
 
-/** Returns the workloads, each with only its `peerAddresses`. */
+/** Returns the workloads, each with its `peerAddresses` as addresses, and its `gatewayAddresses` as bridges. */
 export function withPeerAddresses(
   configuration: Configuration,
   workloads: readonly WorkloadSpec[],
 ): readonly WorkloadSpec[] {
   const isolation = Isolation.of(configuration, workloads);
-  if (isolation.workloads.size === 0) return workloads;
   return workloads.map((spec) => {
     const addresses = isolation.peerAddresses(spec);
-    return addresses === spec.addresses ? spec : { ...spec, addresses };
+    if (addresses === spec.addresses) return spec;
+    return { ...spec, addresses, bridgeAddresses: isolation.gatewayAddresses(spec) };
   });
 }

@@ -27,7 +27,7 @@ import {
   type GetTreeRequest,
   nodeNetworkAttributes,
   type ReportedFacts,
-  readBridgeAddresses,
+  readBridges,
   readContainerSubnets,
   readNodeNetwork,
   toHex,
@@ -100,7 +100,7 @@ function keepPolicyFields(record: WorkloadRecord): WorkloadRecord {
     enforced,
     leased,
     attributes: {
-      ...bridgeAttributes(readBridgeAddresses(record.attributes)),
+      ...bridgeAttributes(readBridges(record.attributes)),
       ...withContainerSubnets({}, readContainerSubnets(record.attributes)),
       ...nodeNetworkAttributes(readNodeNetwork(record.attributes)),
     },

@@ -114,7 +114,7 @@ function masqueradeChecks(statuses: readonly WorkloadStatus[]): readonly Check[]
     byDetail.set(detail, group);
   }
   const todo =
-    "a rule that allows the host admits the guest, even against a deny; route the guests' network instead (docs/setup/guests.md)";
+    "a rule that allows the host admits the guest, unless a deny names the guest; route the guests' network instead (docs/setup/guests.md)";
   return [...byDetail]
     .slice(0, MAX_LISTED)
     .map(([detail, group]) =>

@@ -6,6 +6,7 @@ import {
   FleetTooLargeError,
   type GuestCaveats,
   guestCaveats,
+  newlyDeniedGuests,
   onlyFallbacks,
   type RouteEffect,
   routeEffect,
@@ -71,7 +72,10 @@ export function computeConnectionEffect(
   if (model === undefined) return effect;
   const closed = new Set(effect.closes.flatMap(({ called }) => called));
   const guests = [...closed].filter((id) => model.hosts.has(id)).sort();
-  const caveats = caveatsOf(after, model, effect);
+  const newlyDenied = newlyDeniedGuests(before, after, workloads);
+  const others = caveatsOf(after, model, effect);
+  const none = { notFiltered: [], masqueraded: [], cutOff: [] };
+  const caveats = newlyDenied.length === 0 ? others : { ...none, ...others, newlyDenied };
   return {
     ...effect,
     ...(caveats && { guestCaveats: caveats }),

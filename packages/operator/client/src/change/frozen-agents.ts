@@ -1,4 +1,4 @@
-import { dataplaneOf, labelFilter } from "@ringwall/analysis";
+import { dataplaneOf, labelFilter, NamedDenials } from "@ringwall/analysis";
 import { count } from "@ringwall/basics";
 import { matches } from "@ringwall/labels";
 import {
@@ -7,6 +7,7 @@ import {
   effectiveWorkloads,
   hasClusterRoutes,
   isHostedPod,
+  isMachineGuest,
   NAMESPACE_LABEL,
   rulesetCompiler,
   type SelectorSpec,
@@ -16,6 +17,7 @@ import {
 } from "@ringwall/policy";
 import {
   CLUSTER_ROUTES_LEVEL,
+  RECEIVER_TIER_LEVEL,
   RESET_ROUTES_LEVEL,
   SCHEMA_LEVEL,
   schemaLevelOfRules,
@@ -79,7 +81,7 @@ export function findFrozenAgents(
     const level = byId.get(host || id)?.schemaLevel ?? 0;
     return level < SCHEMA_LEVEL && (host === "" || level >= GUESTS_LEVEL);
   });
-  const [were, are] = [needsOf(before, candidates), needsOf(after, candidates)];
+  const [were, are] = [needsOf(before, candidates, records), needsOf(after, candidates, records)];
   const lists = {
     frozen: new Set<string>(),
     stillFrozen: new Set<string>(),
@@ -106,6 +108,7 @@ export function findFrozenAgents(
 function needsOf(
   configuration: Configuration,
   records: readonly WorkloadRecord[],
+  fleet: readonly WorkloadRecord[],
 ): { level: number; takesDomainNames: boolean }[] {
   const scopes = orderedScopes(configuration);
   const mayBeOrdered = labelFilter(scopes.map(({ scope }) => scope));
@@ -114,6 +117,8 @@ function needsOf(
   const specs = records.map(workloadSpec);
   // An agent that does not support a followed route gets its pods' policies without it.
   const clusterRoutes = clusterRoutesOf(configuration.routes).filter(({ followed }) => !followed);
+  const hasGuests = specs.some(isMachineGuest);
+  const denials = new NamedDenials(configuration, hasGuests ? fleet.map(workloadSpec) : []);
   const resetting = resettingCallers(configuration, specs);
   return workloadRoles(configuration, specs).map(({ labels }, at) => {
     const spec = specs[at];
@@ -125,6 +130,7 @@ function needsOf(
     const selects = ({ scope }: Pick<ScopeLevel, "scope">) => matches(scope, labels);
     const isGuest = records[at]?.host !== "";
     const levelOf = () => {
+      if (denials.concerns(spec?.id ?? "")) return RECEIVER_TIER_LEVEL;
       if (resetting.has(spec?.id ?? "")) return RESET_ROUTES_LEVEL;
       if (isRouted) return CLUSTER_ROUTES_LEVEL;
       if (!mayBeOrdered(labels)) return 1;

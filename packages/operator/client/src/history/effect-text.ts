@@ -73,10 +73,11 @@ export function effectSections(
   const later = onceEnforcedParts(onceEnforced, names).map(({ title, lines }) =>
     section("warning", `once all workloads are enforced, ${title}`, lines, String),
   );
+  const apart = guestCaveats?.newlyDenied ? ", except those of the guests below" : "";
   const limits = `${outside.length === 0 ? "" : " to a workload"}${later.length === 0 ? "" : " yet"}`;
   return [
     ...(opens.length + closes.length === 0
-      ? [sentence("plain", `opens and closes no connection${limits}`)]
+      ? [sentence("plain", `opens and closes no connection${limits}${apart}`)]
       : [
           section("opens", `opens ${opens.length}`, opens, (change) => changeText(change, names)),
           section("closes", `closes ${closes.length}`, closes, closedText),

@@ -113,7 +113,7 @@ export function hostNote(configuration: Configuration, model: FleetModel, id: st
   if (hostQuarantineOf(configuration, model, id) && !model.isUnfiltered(id))
     return `Its host ${host} is quarantined, which cuts this guest off too.`;
   if (!model.isMasqueraded(id)) return "";
-  return `Its host masquerades it, so other hosts allow and deny its connections as those of ${host}.`;
+  return `Its host masquerades it, so other hosts allow and deny its connections as those of ${host}, unless a deny names it.`;
 }
 
 function sharedNodeNote(record: WorkloadRecord | undefined): string {

@@ -3,6 +3,15 @@ import { normalizeCidr } from "@ringwall/rendered";
 import { Protocol } from "@ringwall/wire";
 import type { SeededRandom } from "./seeded-random.ts";
 
+const SUBNETS = ["0.0.0.0/1", "10.0.0.0/8", "10.0.0.0/30", "::/0"];
+
+/** Makes a workload a host with some private and some routed bridges. */
+function withBridges({ host: _, ...spec }: WorkloadSpec, chance: SeededRandom): WorkloadSpec {
+  const bridgeAddresses = spec.addresses.filter(() => chance.happens(0.4));
+  const routedBridges = bridgeAddresses.filter(() => chance.happens(0.3));
+  return { ...spec, bridgeAddresses, routedBridges, privateSubnets: chance.some(SUBNETS, 2) };
+}
+
 /** Often makes a workload a guest of one of `hosts`, with local addresses and published ports. */
 export function asLocalGuest(
   { local: _, ...spec }: WorkloadSpec,
@@ -10,6 +19,7 @@ export function asLocalGuest(
   chance: SeededRandom,
 ): WorkloadSpec {
   if (chance.happens(0.3)) return spec;
+  if (hosts.includes(spec.id) && chance.happens(0.6)) return withBridges(spec, chance);
   const host = chance.pick(hosts);
   // A record never has one address in two spellings, or a local one that belongs to a bridge.
   const isBridge = (address: string) =>

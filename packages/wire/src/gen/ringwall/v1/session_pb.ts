@@ -1467,7 +1467,7 @@ export type GuestPush = Message<"ringwall.v1.GuestPush"> & {
   networks?: GuestNetworks | undefined;
 
   /**
-   * Enforced guests of other hosts that seem to run on this one. It closes them until it has their policy.
+   * Enforced guests of other hosts that this one lists. It closes them on its own links until it has their policy.
    *
    * @generated from field: repeated string close_foreign = 7;
    */

@@ -31,7 +31,7 @@ function host(id: string, address: string, bridges = [DOCKER]) {
   return {
     id,
     addresses: [address, DOCKER],
-    attributes: bridgeAttributes(bridges),
+    attributes: bridgeAttributes({ addresses: bridges }),
     enforced: true,
   };
 }
@@ -135,7 +135,7 @@ it("records an address that a host falsely marks as a bridge's", () => {
 
 it("marks only as many whole addresses as fit in an attribute", () => {
   const many = Array.from({ length: 100 }, (_, at) => `10.${100 + at}.0.1`);
-  expect(readBridgeAddresses(bridgeAttributes(many))).toEqual(many.slice(0, 93));
+  expect(readBridgeAddresses(bridgeAttributes({ addresses: many }))).toEqual(many.slice(0, 93));
 });
 
 it("names an old agent, and says that its guest keeps open connections", () => {

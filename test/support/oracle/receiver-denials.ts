@@ -1,0 +1,247 @@
+/** What a masqueraded guest's host drops, because a receiver's deny names the guest. */
+import { createHash } from "node:crypto";
+import type { Configuration, EntrySpec, PeerSpec, WorkloadSpec } from "@ringwall/policy";
+import { RuleAction, RuleDirection, RuleTier } from "@ringwall/wire";
+import { covers, familyOf, peerText, prefixesExcept } from "./addresses.ts";
+import {
+  type Authored,
+  authoredOf,
+  closes,
+  type Member,
+  namedPrefixes,
+  TIERS,
+} from "./authored.ts";
+import { byBytes, selects } from "./inventory.ts";
+import { enumValueOf, nameOf, type Ports, portsOf, typesOf } from "./protocols.ts";
+import type { OracleRule } from "./rendered-rule.ts";
+import { isVmOrContainer, privateBridges, siteAround } from "./sites.ts";
+
+/** Some traffic to one address. `rule` is undefined for an exception from a denial of every protocol. */
+interface Entry {
+  readonly rule: string | undefined;
+  readonly protocol: string;
+  /** An ICMPv6 type is the port 256 + type. */
+  readonly ports: readonly Ports[];
+}
+
+const TIES = ["deny", "pass", "allow"];
+const WITH_PORTS: Readonly<Record<number, string>> = { 1: "tcp", 2: "udp", 4: "sctp" };
+
+/** Returns a guest's rules of the receiver tier. */
+export function receiverRulesOf(
+  configuration: Configuration,
+  members: readonly Member[],
+  guest: Member,
+): OracleRule[] {
+  const { workload } = guest;
+  if (!isVmOrContainer(workload)) return [];
+  const host = members.find((each) => each.workload.id === workload.host);
+  if (!mayBeMasqueraded(workload, host?.workload)) return [];
+  const byId = new Map<string, { readonly entry: Entry; readonly peers: Set<string> }>();
+  for (const receiver of members.filter(({ mode }) => mode === "enforced")) {
+    const rulesIn = (family: 4 | 6) => matching(configuration, receiver, guest, host, family);
+    for (const [address, entry] of entriesOf(receiver, members, rulesIn)) {
+      const found = byId.get(idOf(entry)) ?? { entry, peers: new Set() };
+      byId.set(idOf(entry), { entry, peers: found.peers.add(peerText(address)) });
+    }
+  }
+  const own = [
+    ...members.flatMap((each) =>
+      each === host || (each.workload.host === workload.host && isVmOrContainer(each.workload))
+        ? each.workload.addresses.map(peerText)
+        : [],
+    ),
+    ...(siteAround(workload, members)?.inSubnets ?? []),
+  ];
+  const kept = [...byId.values()].filter(({ peers }) =>
+    [...peers].some((each) => !own.includes(each)),
+  );
+  const denied = kept.flatMap(({ entry, peers }) => (entry.rule === undefined ? [] : [...peers]));
+  if (denied.length === 0) return [];
+  const rules = kept.map(({ entry, peers }) => {
+    const order = entry.rule === undefined ? 2 : entry.protocol === "any" ? 3 : 1;
+    return render(idOf(entry), entry, order, peers);
+  });
+  const spared = new Set(denied.filter((each) => own.includes(each)));
+  const everything = { rule: undefined, protocol: "any", ports: [] };
+  return spared.size === 0 ? rules : [...rules, render("receiver-site/any", everything, 0, spared)];
+}
+
+function mayBeMasqueraded(guest: WorkloadSpec, host: WorkloadSpec | undefined): boolean {
+  const { local, container, addresses } = guest;
+  const isBehind = (address: string) => host?.privateSubnets?.some((each) => covers(each, address));
+  const isStopped = container !== undefined && addresses.length === 0;
+  return local !== undefined || isStopped || addresses.some(isBehind);
+}
+
+/** Returns the receiver's rules that the guest meets, in order. */
+function matching(
+  configuration: Configuration,
+  receiver: Member,
+  guest: Member,
+  host: Member | undefined,
+  family: 4 | 6,
+): Authored[] {
+  const rulesets = configuration.rulesets.filter(
+    ({ enabled, scope }) => enabled !== false && selects(scope, receiver.labels),
+  );
+  const isClosed = rulesets.some((each) => closes(each, "inbound"));
+  const own = guest.workload.addresses.filter((each) => familyOf(each) === family);
+  const sources = own.length > 0 ? own : [family === 4 ? "0.0.0.0/0" : "::/0"];
+  const has = ({ labels }: Member, { workloads }: PeerSpec) =>
+    workloads !== undefined && selects(workloads, labels);
+  const hasSource = (peer: PeerSpec) =>
+    namedPrefixes(peer, configuration)
+      .flatMap((cidr) => prefixesExcept(cidr, peer.except ?? []))
+      .some((cidr) => sources.some((each) => covers(cidr, each)));
+  return rulesets
+    .flatMap((each) => authoredOf(each, configuration))
+    .filter(({ direction, tier }) => direction === "inbound" && (tier === "admin" || !isClosed))
+    .filter(({ action, peers, isQuarantine }) =>
+      action === "deny"
+        ? !isQuarantine && peers.some((peer) => has(guest, peer) && !(host && has(host, peer)))
+        : peers.some((peer) => has(guest, peer) || hasSource(peer)),
+    )
+    .sort(
+      (a, b) =>
+        a.order - b.order || TIES.indexOf(a.action) - TIES.indexOf(b.action) || byBytes(a.id, b.id),
+    );
+}
+
+/** Returns what a receiver denies at each of its addresses, and at the ports that its host publishes for it. */
+function entriesOf(
+  { workload }: Member,
+  members: readonly Member[],
+  rulesIn: (family: 4 | 6) => readonly Authored[],
+): (readonly [string, Entry])[] {
+  const { id, addresses, local } = workload;
+  const inner = members
+    .filter((each) => each.workload.host === id && each.mode === "enforced")
+    .flatMap((each) => socketsOf(each.workload, members));
+  const direct = addresses
+    .filter((each) => !privateBridges(workload).includes(each))
+    .filter((each) => local?.mayBeRouted || !local?.addresses.includes(each))
+    .flatMap((address) => {
+      const left = inner
+        .filter((each) => peerText(each.address) === peerText(address))
+        .map(({ protocol, hostPort }): Authored => {
+          const entries = [{ protocol, ports: [`${hostPort}`] }];
+          return {
+            id: "",
+            direction: "inbound",
+            action: "allow",
+            tier: "ordinary",
+            order: 0,
+            peers: [],
+            entries,
+          };
+        });
+      return allDenied([...rulesIn(familyOf(address)), ...left]).map(
+        (each) => [address, each] as const,
+      );
+    });
+  const published = socketsOf(workload, members).flatMap(
+    ({ address, protocol, hostPort, port }) => {
+      const rule = denial(rulesIn(familyOf(address)), protocol, port);
+      const ports = [{ start: hostPort, end: hostPort }];
+      return rule === undefined ? [] : [[address, { rule, protocol, ports }] as const];
+    },
+  );
+  return [...direct, ...published];
+}
+
+function socketsOf({ host, local }: WorkloadSpec, members: readonly Member[]) {
+  const machine = members.find(({ workload }) => workload.id === host)?.workload;
+  const outer = machine?.addresses.filter((each) => !machine.bridgeAddresses?.includes(each)) ?? [];
+  return (local?.publishedPorts ?? []).flatMap(({ protocol, hostAddress, hostPort, port }) =>
+    outer
+      .filter((each) =>
+        ["0.0.0.0", "::"].includes(hostAddress)
+          ? familyOf(each) === familyOf(hostAddress)
+          : each === hostAddress,
+      )
+      .map((address) => ({ address, protocol: WITH_PORTS[protocol] ?? "", hostPort, port })),
+  );
+}
+
+function allDenied(rules: readonly Authored[]): Entry[] {
+  const rest = denial(rules, "any", 0);
+  const entries = rules.flatMap((rule) => rule.entries).filter((each) => nameOf(each) !== "any");
+  const named = [...Map.groupBy(entries, nameOf)].flatMap(([protocol, some]) => {
+    const edges = some
+      .flatMap((each) => spansOf(each) ?? [])
+      .flatMap(({ start, end }) => [start, end + 1]);
+    const starts = [...new Set([0, ...edges])]
+      .filter((port) => port < (protocol === "icmp" ? 512 : 65_536))
+      .sort((a, b) => a - b)
+      .map((start) => ({ start, rule: denial(rules, protocol, start) }))
+      .filter(({ rule }, at, all) => at === 0 || rule !== all[at - 1]?.rule);
+    const spans = starts.map((each, at) => ({
+      ...each,
+      end: (starts[at + 1]?.start ?? 65_536) - 1,
+    }));
+    return [...Map.groupBy(spans, ({ rule }) => rule)]
+      .filter(([rule]) => rule !== rest)
+      .map(([rule, own]) => ({
+        rule,
+        protocol,
+        ports: spans.length === 1 ? [] : own.map(({ start, end }) => ({ start, end })),
+      }));
+  });
+  return rest === undefined ? named : [...named, { rule: rest, protocol: "any", ports: [] }];
+}
+
+/** Returns the id of the deny that decides a port. */
+function denial(rules: readonly Authored[], protocol: string, port: number): string | undefined {
+  const hasPort = (entry: EntrySpec) =>
+    nameOf(entry) === "any" ||
+    (nameOf(entry) === protocol &&
+      (spansOf(entry)?.some(({ start, end }) => start <= port && port <= end) ?? true));
+  for (const tier of TIERS) {
+    const first = rules.find((rule) => rule.tier === tier && rule.entries.some(hasPort));
+    if (first !== undefined && first.action !== "pass")
+      return first.action === "deny" ? first.id : undefined;
+  }
+  return undefined;
+}
+
+function spansOf(entry: EntrySpec): Ports[] | undefined {
+  const [v4, v6 = []] = [typesOf(entry, 4), typesOf(entry, 6)];
+  if (v4 === undefined) return portsOf(entry);
+  return [...v4, ...v6.map((type) => 256 + type)].map((port) => ({ start: port, end: port }));
+}
+
+function idOf({ rule, protocol, ports }: Entry): string {
+  const text = ports.map(({ start, end }) => `${start}-${end}`).join();
+  const suffix = createHash("sha256").update(text).digest("hex").slice(0, 12);
+  return `${rule === undefined ? "receiver-except" : `receiver:${rule}`}:${suffix}/${protocol}`;
+}
+
+function render(
+  id: string,
+  { rule, protocol, ports }: Entry,
+  order: number,
+  peers: ReadonlySet<string>,
+): OracleRule {
+  const isIcmp = protocol === "icmp";
+  const types = (first: number) =>
+    [...Array(isIcmp ? 256 : 0).keys()].filter((type) =>
+      ports.some(({ start, end }) => start <= first + type && first + type <= end),
+    );
+  return {
+    id,
+    protocol: enumValueOf(protocol),
+    ports: isIcmp ? [] : ports,
+    peerCidrs: [...peers].sort(byBytes),
+    ordered: {
+      direction: RuleDirection.OUTBOUND,
+      action: rule === undefined ? RuleAction.PASS : RuleAction.DENY,
+      tier: RuleTier.RECEIVER,
+      order,
+      icmpTypes: types(0),
+      icmpv6Types: types(256),
+      interfaces: [],
+      domains: [],
+    },
+  };
+}

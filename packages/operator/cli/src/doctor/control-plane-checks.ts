@@ -29,6 +29,7 @@ import {
   surveyFacts,
 } from "../problems/read-facts.ts";
 import type { Survey } from "../survey.ts";
+import { sharedAddressChecks } from "./address-check.ts";
 import { readGuestChecks } from "./guest-checks.ts";
 import { serviceListChecks } from "./service-list-check.ts";
 import { upgradeChecks } from "./upgrade-checks.ts";
@@ -80,6 +81,7 @@ export async function inspectControlPlane(
     const statuses = await listStatus(operator);
     checks.push(
       ...(await readGuestChecks(operator, statuses)),
+      ...(await sharedAddressChecks(operator)),
       ...(await serviceListChecks(operator)),
       ...(await upgradeChecks(operator, statuses)),
     );

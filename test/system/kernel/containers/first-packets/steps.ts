@@ -31,7 +31,7 @@ name: vault
 scope: compose/service=vault
 outbound: []
 `;
-const [DB, OUTSIDE, VM] = ["10.88.1.200", "10.1.0.99", "192.168.122.9"];
+const [DB, OUTSIDE, VM] = ["10.77.1.200", "10.1.0.99", "192.168.122.9"];
 const STEP_MS = 600_000;
 
 export interface Variant {
@@ -96,7 +96,7 @@ export function firstPacketSteps({ engine, builder, jobs }: Variant): void {
     );
     await host.engine.sh(`ln -s busybox ${directory}/image/bin/sh; mkdir ${directory}/image/dev
       ${imageScript("peer", `${directory}/image`, ["busybox", "perl"])}
-      docker network create shop --subnet 10.88.1.0/24`);
+      docker network create shop --subnet 10.77.1.0/24`);
     await outside.sh(`cd ${directory}/image; busybox httpd -h .
       perl datagrams.pl listen ../seen/outside >/dev/null 2>&1 &`);
     await outside.sh(`ip route add 192.168.122.0/24 via ${host.address()}`);
@@ -193,9 +193,10 @@ export function firstPacketSteps({ engine, builder, jobs }: Variant): void {
     const before = await arrivals();
     await host.agent.crash();
     await job("orphan", 3);
+    // The first process of a container ignores the signal, so wget must not replace the shell.
     await writeFile(
       `${host.directory}/build/Dockerfile`,
-      `FROM peer\nRUN busybox timeout 3 wget -Y off -qO- http://${OUTSIDE}\n`,
+      `FROM peer\nRUN busybox timeout 3 wget -Y off -qO- http://${OUTSIDE} && true\n`,
     );
     await expect(build()).rejects.toThrow();
     expect(await arrivals()).toEqual(before);

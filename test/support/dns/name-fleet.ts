@@ -85,6 +85,11 @@ export class NameFleet extends Lab implements AgentOnNode {
     return this.host("node");
   }
 
+  /** Where the agent looks for a follower's list. */
+  get containerList(): string {
+    return this.file("run/containers.json");
+  }
+
   /** Returns a wrapper under which a program sees these files in /etc. */
   async withEtc(tag: string, files: Readonly<Record<string, string>>): Promise<string[]> {
     const mounts: string[] = [];
@@ -109,7 +114,10 @@ export class NameFleet extends Lab implements AgentOnNode {
     this.node.startAgent({
       natsUrl: "nats://bus.test:4222",
       args: ["--addresses", ADDRESSES.node.join(), ...args],
-      environment: { RUNTIME_DIRECTORY: this.plane.directory },
+      environment: {
+        RUNTIME_DIRECTORY: this.plane.directory,
+        RINGWALL_CONTAINER_LIST: this.containerList,
+      },
       // Answers bypass an agent that gets no processor time for a second. A much higher priority
       // would starve the control planes of the tests that run beside this one.
       wrapper: ["nice", "-n", "-5", ...(wrapper ?? (await this.withEtc("agent", etc)))],

@@ -9,6 +9,7 @@ import {
   RESOLVERS,
 } from "../../../support/dns/name-network.ts";
 import { DockerEngine } from "../../../support/kernel/docker-engine.ts";
+import { FollowerProcess } from "../../../support/kernel/follower-process.ts";
 import { kernelSuite } from "../kernel-suite.ts";
 
 const [REMOTE] = RESOLVERS.remote;
@@ -21,6 +22,14 @@ const CONTAINERS = [
   { name: "embedded-dns", flags: `--network own --dns ${REMOTE}`, resolver: EMBEDDED },
   { name: "host-stub", flags: "--network own", resolver: EMBEDDED },
 ];
+
+const PROJECT = `kind: Containers
+name: shop
+project: shop
+hosts: dns=server
+mode: enforced
+labels: { names: "yes", dns: client }
+`;
 
 kernelSuite("rules by domain name in Docker containers", () => {
   let fleet: NameFleet;
@@ -39,11 +48,9 @@ kernelSuite("rules by domain name in Docker containers", () => {
       await fleet.withEtc("docker", { "resolv.conf": `nameserver ${STUB}` }),
     );
     await docker.sh("docker network create own --subnet 10.88.1.0/24");
-    const guests: Record<string, string[]> = {};
     for (const { name, flags, resolver } of CONTAINERS) {
-      await docker.sh(`docker run -d --name ${name} ${flags} busybox httpd -f`);
-      const format = "{{range .NetworkSettings.Networks}}{{.IPAddress}}{{end}}";
-      guests[name] = [(await docker.sh(`docker inspect -f '${format}' ${name}`)).trim()];
+      const labels = `-l com.docker.compose.project=shop -l com.docker.compose.service=${name}`;
+      await docker.sh(`docker run -d --name ${name} ${labels} ${flags} busybox httpd -f`);
       const enter = ["nsenter", `--net=${await docker.networkNamespace(name)}`];
       paths.push({
         title: name,
@@ -51,11 +58,10 @@ kernelSuite("rules by domain name in Docker containers", () => {
         resolver,
         family: 4,
       });
-      await fleet.ringwall(`workload admit ${name} --host node docker=yes names=yes dns=client`);
     }
-    await fleet.listGuests(guests);
-    for (const { name } of CONTAINERS) await fleet.awaitState(name, /SYNCED/);
-    await fleet.ringwall("mode docker=yes enforced --expect 3 --expect-closed 3 --wait=90");
+    fleet.use(new FollowerProcess([docker.socket], fleet.containerList));
+    await fleet.apply(PROJECT, "--expect-closed=3", "--wait=90");
+    await fleet.synced(CONTAINERS.map(({ name }) => `shop_${name}_node`));
   });
 
   afterAll(async () => {

@@ -88,7 +88,7 @@ export function firstPacketSteps({ engine, builder, jobs }: Variant): void {
     await Promise.all([host.startServer(), outside.startServer()]);
     for (const folder of ["image/bin", "seen", "build"])
       await mkdir(join(directory, folder), { recursive: true });
-    await copyFile(join(import.meta.dirname, "datagrams.pl"), `${directory}/image/datagrams.pl`);
+    await copyFile(join(import.meta.dirname, "../datagrams.pl"), `${directory}/image/datagrams.pl`);
     for (const file of ["db", "outside"]) await writeFile(`${directory}/seen/${file}`, "");
     await writeFile(
       `${directory}/build/Dockerfile`,

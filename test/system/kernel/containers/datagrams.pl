@@ -1,6 +1,7 @@
 # listen FILE: appends "PORT TEXT" for each datagram at the UDP ports 7000 and 7001.
 # send ADDRESS TEXT FILE SECONDS: sends once to both ports, and waits that long for FILE to show it.
 # flood ADDRESS: sends 10,000 datagrams.
+# repeat ADDRESS TEXT: sends to port 7001 every 2 ms and to port 7000 every 100 ms, for ten minutes.
 # forge ADDRESS SOURCE: sends to port 7001 from another address, again and again.
 my ($mode, $target, $text, $file, $seconds) = @ARGV;
 sub ip { pack("C4", split /\./, shift) }
@@ -22,6 +23,12 @@ if ($mode eq "listen") {
 } elsif ($mode eq "flood") {
   socket(my $socket, 2, 2, 0) or die $!;
   send($socket, "flood", 0, place($target, 7000)) for 1 .. 10_000;
+} elsif ($mode eq "repeat") {
+  for (1 .. 300_000) {
+    socket(my $socket, 2, 2, 0) or die $!;
+    send($socket, $text, 0, place($target, $_ % 50 ? 7001 : 7000));
+    select(undef, undef, undef, 0.002);
+  }
 } else {
   socket(my $socket, 2, 3, 255) or die $!;
   my $packet = pack("C2 n3 C2 n a4 a4 n4 a*", 0x45, 0, 0, 0, 0, 64, 17, 0, ip($text), ip($target), 9, 7001, 14, 0, "forged");

@@ -202,7 +202,8 @@ export function firstPacketSteps({ engine, builder, jobs }: Variant): void {
     expect(await arrivals()).toEqual(before);
     await expectBystanders();
     host.startAgent();
-    await fleet.synced(["hv-1", "shop_db_hv-1"]);
+    // The control plane may not have missed the agent yet.
+    await eventually("the queue is back", () => host.sh(`cat ${QUEUES}`), Boolean, DEADLINE_MS);
     await job("again");
     await untilArrived("7000 again");
   });

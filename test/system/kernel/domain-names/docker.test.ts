@@ -27,7 +27,6 @@ const PROJECT = `kind: Containers
 name: shop
 project: shop
 hosts: dns=server
-mode: enforced
 labels: { names: "yes", dns: client }
 `;
 
@@ -60,8 +59,9 @@ kernelSuite("rules by domain name in Docker containers", () => {
       });
     }
     fleet.use(new FollowerProcess([docker.socket], fleet.containerList));
-    await fleet.apply(PROJECT, "--expect-closed=3", "--wait=90");
+    await fleet.apply(PROJECT);
     await fleet.synced(CONTAINERS.map(({ name }) => `shop_${name}_node`));
+    await fleet.apply(`${PROJECT}mode: enforced\n`, "--expect-closed=3", "--wait=90");
   });
 
   afterAll(async () => {

@@ -12,7 +12,7 @@ export {
 export { forgetListings, listCached } from "./events/listing-cache.ts";
 export { watchNetwork } from "./events/network-monitor.ts";
 export { watchNewLinks } from "./events/watch-new-links.ts";
-export { isGuestPort, type Link, listLinks, PORT_KINDS } from "./links.ts";
+export { isGuestPort, type Link, listLinks, PORT_KINDS, readAddressesBehind } from "./links.ts";
 export { listAllRoutes } from "./list-routes.ts";
 export {
   type AcceptedSocket,

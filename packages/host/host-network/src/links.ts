@@ -1,8 +1,8 @@
 /** The host's interfaces, with their addresses. */
 import { type Netns, withSocket } from "@ringwall/netlink";
 import { listCached } from "./events/listing-cache.ts";
-import { ADDRESS_DUMP } from "./rtnetlink/address-messages.ts";
-import { dumpFrom } from "./rtnetlink/dump.ts";
+import { ADDRESS_DUMP, addressDumpOf } from "./rtnetlink/address-messages.ts";
+import { dump, dumpFrom } from "./rtnetlink/dump.ts";
 import {
   decodeLink,
   encodeGetLink,
@@ -67,12 +67,36 @@ export async function readLinksAgain(
   return new Map(items.map((link) => [link.index, link]));
 }
 
+/**
+ * Returns, by index, the global addresses in the namespace behind each of these ports that has a carrier now.
+ * There are none behind a tap device, or in a namespace that cannot be read.
+ */
+export async function readAddressesBehind(
+  netns: Netns,
+  ports: readonly Link[],
+): Promise<Map<number, string[]>> {
+  const behind = new Map<number, string[]>();
+  for (const [index, { hasCarrier, hasLocalPeer, peerNetns }] of await readLinksAgain(
+    netns,
+    ports,
+  )) {
+    if (!hasCarrier || hasLocalPeer) continue;
+    const all =
+      peerNetns === undefined ? [] : await dump(netns, addressDumpOf(peerNetns)).catch(() => []);
+    behind.set(
+      index,
+      all.flatMap(({ address, isGlobal }) => (isGlobal ? address : [])),
+    );
+  }
+  return behind;
+}
+
 function dumpLinks(netns: Netns): Promise<Link[]> {
   return withSocket("route", netns, async (socket) => {
     const links = await dumpFrom(socket, LINK_DUMP);
     const addresses = Map.groupBy(await dumpFrom(socket, ADDRESS_DUMP), ({ link }) => link);
     const names = new Map(links.map(({ index, name }) => [index, name]));
-    return links.map(({ bridgeIndex, hasCarrier, filters: _, ...link }) => {
+    return links.map(({ bridgeIndex, hasCarrier, filters: _, peerNetns: __, ...link }) => {
       const master = bridgeIndex === undefined ? undefined : names.get(bridgeIndex);
       const own = (addresses.get(link.index) ?? []).map(({ link: _, ...address }) => address);
       return { ...link, master, bridge: hasCarrier ? master : undefined, addresses: own };

@@ -303,6 +303,25 @@ kernelSuite("the bridges of a container engine", () => {
     await expectDatagrams([], [routed]);
   });
 
+  it("keeps a new container's address from another that has started at the same moment", async () => {
+    await attach("web", 1, 10);
+    await install(tableOf({ web: ["10.88.1.10"] }));
+    await attach("job", 1, 20);
+    await attach("forger", 1, 21);
+    // The forger answers for the job's address, and sends from it, without having it on a link.
+    await sh("job", "ip link set eth0 arp off");
+    await sh(
+      "forger",
+      "sysctl -qw net.ipv4.ip_nonlocal_bind=1; ip route add local 10.88.1.20 dev lo",
+    );
+    await install(tableOf({ web: ["10.88.1.10"], job: ["10.88.1.20"] }));
+    const forged: Datagram = ["forger", "10.88.1.20", FRIEND, "friend"];
+    await expectDatagrams([], [forged]);
+    await backend.repairDrift();
+    await sh("job", "ip link set eth0 arp on");
+    await expectDatagrams([["job", "", FRIEND, "friend"]], [forged]);
+  });
+
   it("gives nothing to a container at the address of a job that ended before it was asked", async () => {
     await attach("web", 1, 10);
     await install(tableOf({ web: ["10.88.1.10", "fd88:1::10"] }));

@@ -1,7 +1,13 @@
 /** Keeps track of which guest has which bridge port, and of those whose port is in doubt. */
 
 import { prefixMatcher, toCidrs } from "@ringwall/addresses";
-import { type HostNetwork, hostOnlyBridges, isGuestPort, type Link } from "@ringwall/host-network";
+import {
+  type HostNetwork,
+  hostOnlyBridges,
+  isGuestPort,
+  type Link,
+  type Netns,
+} from "@ringwall/host-network";
 import { peerSet } from "@ringwall/rendered";
 import type { PortBinding } from "./binding-sets.ts";
 import { FirstPorts } from "./first-ports.ts";
@@ -12,6 +18,7 @@ import type { PortGuests } from "./port-guests.ts";
 const MAY_FORGE = "so it may send from another workload's address";
 
 export class PortBinder {
+  readonly #netns: Netns;
   readonly #placements: Placements;
   readonly #firstPorts = new FirstPorts();
   /** Stays true while the table enforces, so that a bridge without ports causes no reloads. */
@@ -20,7 +27,8 @@ export class PortBinder {
   #others: { readonly inputs: readonly unknown[]; readonly cidrs: readonly string[] } | undefined;
 
   /** `inherited` are the placements in the table of an earlier process. */
-  constructor(inherited: readonly Placement[]) {
+  constructor(inherited: readonly Placement[], netns: Netns) {
+    this.#netns = netns;
     this.#placements = new Placements(inherited);
   }
 
@@ -29,12 +37,12 @@ export class PortBinder {
   }
 
   /** Returns how the table must bind ports now. Undefined if it need not. */
-  follow(guests: PortGuests, host: HostNetwork): PortBinding | undefined {
+  async follow(guests: PortGuests, host: HostNetwork): Promise<PortBinding | undefined> {
     const { bindings, isEnforcing } = guests;
     const { links } = host;
     this.#placements.prune(isEnforcing ? bindings : new Map(), host.links);
-    this.#firstPorts.follow(guests);
     const { all: placements } = this.#placements;
+    await this.#firstPorts.follow(guests, placements, host, this.#netns);
     this.#isBinding =
       isEnforcing &&
       (this.#isBinding ||
@@ -52,7 +60,7 @@ export class PortBinder {
       run !== undefined && isShared(address) && !closed.has(port);
     return {
       placements,
-      possible: this.#firstPorts.possiblePorts(bindings, placements, host),
+      possible: this.#firstPorts.possible,
       // This table cannot match a bridge, so it guards only subnets that are known to be on a private one.
       guarded: guests.closed.filter(
         (subnet) => isShared(subnet) || hostOnly.has(host.routes.lookUp(subnet)?.device ?? ""),

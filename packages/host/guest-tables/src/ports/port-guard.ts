@@ -39,6 +39,8 @@ import {
 
 export interface PortGuardOptions {
   readonly nft: readonly string[] | undefined;
+  /** See `TableDriverOptions.directory`. */
+  readonly directory: string;
   readonly network: NetworkReader;
   readonly vms: VmTracker;
   /** True while a new link may end a gap that the caller has reported. */
@@ -96,7 +98,8 @@ export class PortGuard {
     this.#options = options;
     this.#linkLocal = new LinkLocalLearning(options.network.netns);
     const refill = () => learnedScript("add", this.#table, this.#learned);
-    this.#driver = new TableDriver({ table: PORT_TABLE, nft: options.nft, refill });
+    const { nft, directory } = options;
+    this.#driver = new TableDriver({ table: PORT_TABLE, nft, directory, refill });
   }
 
   /** By address, why its guest may use addresses that are not its own. */
@@ -217,6 +220,7 @@ export class PortGuard {
   close(): void {
     this.#changed = undefined;
     this.#updateWatchers();
+    this.#driver.close();
   }
 
   #attempt(work: () => Promise<unknown>): Promise<unknown> {
@@ -245,6 +249,7 @@ export class PortGuard {
     this.#links = host.links;
     this.#binder ??= new PortBinder(
       isEnforcing ? await readPlacements(this.#driver.lister, this.#indexes) : [],
+      this.#options.network.netns,
     );
     const binder = this.#binder;
     await this.#loadFor({ guests, host, binder });
@@ -304,7 +309,7 @@ export class PortGuard {
 
   async #loadFor({ guests, host, binder }: Followed): Promise<void> {
     const { network, vms } = this.#options;
-    const binding = binder.follow(guests, host);
+    const binding = await binder.follow(guests, host);
     const hasVms = guests.isEnforcing && guests.vms?.size && host.bridges.size > 0;
     const stations = hasVms ? await listForwarding(network.netns) : [];
     const ofVms = await vms.follow({ guests, host, placements: binder.placements, stations });

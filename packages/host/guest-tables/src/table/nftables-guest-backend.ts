@@ -134,7 +134,13 @@ export class NftablesGuestBackend implements GuestBackend {
       warn,
     });
     this.#vms = new VmTracker(new VmMemoryFile(options.directory, warn));
-    this.#ports = new PortGuard({ awaitsLink, network, nft: options.nft, vms: this.#vms });
+    this.#ports = new PortGuard({
+      awaitsLink,
+      network,
+      directory: join(directory, "ports"),
+      nft: options.nft,
+      vms: this.#vms,
+    });
     this.#firstPackets = new FirstPackets({ nft, warn, unlisted: options.unlisted });
     this.survey = new KernelSurvey({
       table: () => this.#table,

@@ -1,10 +1,17 @@
 /** The messages about addresses. The numbers are from linux/if_addr.h. */
-import { attributesOf, encodeMessage, FLAG, HEADER_BYTES, readAddress } from "@ringwall/netlink";
-import { type Dump, isIpFamily, MESSAGE } from "./dump.ts";
+import {
+  attributesOf,
+  encodeAttribute,
+  encodeMessage,
+  FLAG,
+  HEADER_BYTES,
+  readAddress,
+} from "@ringwall/netlink";
+import { type Dump, encodeWords, isIpFamily, MESSAGE } from "./dump.ts";
 
 /** `struct ifaddrmsg`. */
 const HEADER = { bytes: 8, length: 1, scope: 3, index: 4 } as const;
-const IFA = { address: 1, local: 2 } as const;
+const IFA = { address: 1, local: 2, targetNetns: 10 } as const;
 const GLOBAL_SCOPE = 0;
 
 export interface AddressMessage {
@@ -21,6 +28,16 @@ export const ADDRESS_DUMP: Dump<AddressMessage> = {
   decode: decodeAddress,
   keyOf: ({ link, address, length }) => `${link} ${address}/${length}`,
 };
+
+/** Returns the dump of another namespace's addresses. It needs CAP_NET_ADMIN. */
+export function addressDumpOf(netnsId: number): Dump<AddressMessage> {
+  const target = encodeAttribute(IFA.targetNetns, encodeWords(netnsId));
+  const request = encodeMessage(MESSAGE.getAddress, FLAG.dump, [
+    Buffer.alloc(HEADER.bytes),
+    target,
+  ]);
+  return { ...ADDRESS_DUMP, request };
+}
 
 function decodeAddress(message: Buffer): AddressMessage[] {
   if (!isIpFamily(message.readUInt8(HEADER_BYTES))) return [];

@@ -50,6 +50,8 @@ export interface LinkMessage {
   readonly isPromiscuous: boolean;
   readonly isHairpin: boolean;
   readonly hasLocalPeer: boolean;
+  /** For a veth, the id that this namespace has for that of its other end. */
+  readonly peerNetns: number | undefined;
   readonly ignoresLinkLocal: boolean;
   /** For each family, true for a bridge whose own switch passes the packets to netfilter. */
   readonly filters: Readonly<Record<"ip" | "ip6", boolean>>;
@@ -84,6 +86,7 @@ export function decodeLink(message: Buffer): LinkMessage {
     isPromiscuous: (attributes[IFLA.promiscuity]?.readUInt32LE() ?? 0) > 0,
     isHairpin: isPort && isOn(readAttributes(info[INFO.portData])[HAIRPIN]),
     hasLocalPeer: kind === "veth" && attributes[IFLA.peerNetns] === undefined,
+    peerNetns: kind === "veth" ? attributes[IFLA.peerNetns]?.readInt32LE() : undefined,
     ignoresLinkLocal:
       ((bridge[BRIDGE.options]?.readUInt32LE() ?? 0) & NO_LINK_LOCAL_LEARNING) !== 0,
     filters: { ip: isOn(bridge[BRIDGE.callsIptables]), ip6: isOn(bridge[BRIDGE.callsIp6tables]) },

@@ -98,15 +98,16 @@ kernelSuite("the guests guide", () => {
 
   afterAll(() => lab?.[Symbol.asyncDispose]());
 
-  it("names a container on Docker's default network, which passes an admin deny as its host", async () => {
+  it("names a container on Docker's default network, and stops it where an admin deny names it", async () => {
     await lab.ringwall("workload admit plain --host hv-1 role=lab");
     await one.listGuests({ plain: PLAIN });
     await docker.sh("docker run -d --name plain busybox httpd -f");
     await shows("plain", /SYNCED.*masqueraded +172\.17\.0\.2/s);
     expect(await ringwall("doctor")).toMatch(/masqueraded guests.*plain/);
-    await until(() => dial("plain", two.address(), SQL.port), /open/);
+    await lab.synced(["plain"]);
+    expect(await dial("plain", two.address(), SQL.port)).not.toMatch(/open/);
     expect(await ringwall("explain plain hv-2 5432/tcp --expect-verdict denied")).toMatch(
-      /masquerad.*exit [1-9]$/s,
+      /keep-lab-out.*exit 0$/s,
     );
   });
 

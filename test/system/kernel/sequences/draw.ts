@@ -129,7 +129,7 @@ function drawNamedRulesets(chance: SeededRandom): (Record<string, unknown> & { n
   });
   const deny = (peers: typeof SITES) => ({ name: "sites", action: "deny", peers, entries: ANY });
   const tunnel = through("tunnel", chance.pick([["wg0"], ["wg*"], ["tun0", "wg0"]]));
-  const local = through("local", chance.shuffled(["eth0", "br0", "docker0", "v-*"]).slice(0, 2));
+  const local = through("local", chance.shuffled(["eth0", "br0", "virbr0", "v-*"]).slice(0, 2));
   return [
     { name: "tunnel", scope: "name=*", rules: [tunnel] },
     {

@@ -74,7 +74,7 @@ export function arrivalOf(from: Member, to: Member): string {
   const host = to.host ?? to;
   if (from.name === "laptop") return host.tunnel ?? "";
   if (from.host !== host || from.link === "bridged") return uplinkOf(host);
-  return from.link === "nat" ? "docker0" : `v-${from.name}`;
+  return from.link === "nat" ? "virbr0" : `v-${from.name}`;
 }
 
 function uplinkOf({ name }: Member): string {
@@ -194,7 +194,7 @@ export class Network {
     const attach =
       link === "routed"
         ? `ip address add ${linkLocalOf(host)}/64 dev v-${name} nodad`
-        : `ip link set v-${name} master ${link === "nat" ? "docker0" : "br0"}`;
+        : `ip link set v-${name} master ${link === "nat" ? "virbr0" : "br0"}`;
     await host.machine.sh(`${attach}; ip link set v-${name} up`);
   }
 
@@ -236,10 +236,10 @@ async function addBridges(host: Member): Promise<void> {
     echo 1 > /proc/sys/net/ipv6/conf/all/forwarding
     ip link add br0 address 02:00:00:00:01:0${idOf(host)} type bridge
     ip address flush dev eth0; ip link set eth0 master br0
-    ip link add docker0 address 02:00:00:00:02:0${idOf(host)} up type bridge
-    ip address add 10.${subnet}.0.1/24 dev docker0
-    ip address add fd00:${subnet}::1/64 dev docker0 nodad
-    ip address add ${linkLocalOf(host)}/64 dev docker0 nodad`);
+    ip link add virbr0 address 02:00:00:00:02:0${idOf(host)} up type bridge
+    ip address add 10.${subnet}.0.1/24 dev virbr0
+    ip address add fd00:${subnet}::1/64 dev virbr0 nodad
+    ip address add ${linkLocalOf(host)}/64 dev virbr0 nodad`);
   await masquerade(host);
 }
 
@@ -249,8 +249,8 @@ async function masquerade(host: Member): Promise<void> {
   await host.machine.sh(`echo 'table inet engine {
       chain postrouting {
         type nat hook postrouting priority srcnat
-        ip saddr 10.${subnet}.0.0/24 oifname != "docker0" masquerade
-        ip6 saddr fd00:${subnet}::/64 oifname != "docker0" masquerade
+        ip saddr 10.${subnet}.0.0/24 oifname != "virbr0" masquerade
+        ip6 saddr fd00:${subnet}::/64 oifname != "virbr0" masquerade
       }
     }' | nft -f -`);
 }

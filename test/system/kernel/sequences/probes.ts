@@ -60,7 +60,7 @@ function probe(from: Member, to: Member, attempt: ProbeAttempt): Probe {
 export function allProbes(network: Network): Probe[] {
   const members = network.members.filter(({ name }) => name !== "provider");
   const between = (from: Member, to: Member) => {
-    // The host's UDP server can answer from the address of docker0, which the client did not call.
+    // The host's UDP server can answer from the address of virbr0, which the client did not call.
     const isTcpOnly = to.name.startsWith("hv") && arrivalOf(from, to) !== "br0";
     return PORTS.filter(({ protocol }) => protocol === "tcp" || !isTcpOnly).flatMap((port) =>
       FAMILIES.map((family) =>

@@ -1,7 +1,7 @@
 import { isIpv6, packetCidr } from "@ringwall/addresses";
 import {
   CLOSED_IN,
-  isHostedPod,
+  isMachineGuest,
   listeningAddresses,
   type MaskedSender,
   mayBeMasqueraded,
@@ -80,10 +80,10 @@ export class ReceiverDenials {
   /** Takes a workload with its label set, before and after a change. */
   touch(spec: WorkloadSpec | undefined, set: number): void {
     if (this.#isStale || spec === undefined || set < 0) return;
-    const { labels, rulesetStore } = this.#deps;
+    const { labels, rulesetStore, sites } = this.#deps;
     this.#isStale =
-      !isHostedPod(spec) ||
-      spec.local !== undefined ||
+      isMachineGuest(spec) ||
+      sites.has(spec.id) ||
       rulesetStore.denying.values().some(({ scope }) => labels.matches(scope, set));
   }
 

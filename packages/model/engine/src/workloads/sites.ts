@@ -75,6 +75,10 @@ export class Sites {
     return this.#outboundOnly > 0;
   }
 
+  has(id: string): boolean {
+    return this.#byId.has(id);
+  }
+
   all(): Iterable<Site> {
     return this.#byId.values();
   }

@@ -99,8 +99,10 @@ kernelSuite("private addresses", () => {
         );
         await lab.shows("get workloads api --json", /192\.168\.122\.2/);
         // Guests at one address are DEGRADED unless an agent is sure that its own is masqueraded.
-await lab.synced(onB === "iptables-legacy" || onB === "one uplink" ? ["b", "far"] : enforced);
-await awaitConvergence(lab.plane, enforced);
+        await lab.synced(
+          onB === "iptables-legacy" || onB === "one uplink" ? ["b", "far"] : enforced,
+        );
+        await awaitConvergence(lab.plane, enforced);
 
         const expected = {
           [`web ${vm(4)} 80`]: "open",

@@ -37,9 +37,25 @@ export function receiverRulesOf(
   if (!isVmOrContainer(workload)) return [];
   const host = members.find((each) => each.workload.id === workload.host);
   if (!mayBeMasqueraded(workload, host?.workload)) return [];
+  // Without a deny that names the guest, a receiver contributes nothing. Skipping those keeps large fleets fast.
+  const naming = configuration.rulesets.filter(({ rules = [] }) =>
+    rules.some(
+      ({ action, peers }) =>
+        action === "deny" &&
+        peers.some(({ workloads }) => workloads && selects(workloads, guest.labels)),
+    ),
+  );
+  const receivers = members.filter(
+    ({ mode, labels }) => mode === "enforced" && naming.some(({ scope }) => selects(scope, labels)),
+  );
+  if (receivers.length === 0) return [];
+  const known = new Map<string, Authored[]>();
   const byId = new Map<string, { readonly entry: Entry; readonly peers: Set<string> }>();
-  for (const receiver of members.filter(({ mode }) => mode === "enforced")) {
-    const rulesIn = (family: 4 | 6) => matching(configuration, receiver, guest, host, family);
+  for (const receiver of receivers) {
+    const rulesIn = (family: 4 | 6) =>
+      known.getOrInsertComputed(JSON.stringify([receiver.labels, family]), () =>
+        matching(configuration, receiver, guest, host, family),
+      );
     for (const [address, entry] of entriesOf(receiver, members, rulesIn)) {
       const found = byId.get(idOf(entry)) ?? { entry, peers: new Set() };
       byId.set(idOf(entry), { entry, peers: found.peers.add(peerText(address)) });

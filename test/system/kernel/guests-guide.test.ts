@@ -1,4 +1,7 @@
 import { spawnSync } from "node:child_process";
+import { mkdtempSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { NetworkReader } from "@ringwall/host-network";
 import { eventually } from "@ringwall/testkit";
 import { afterAll, beforeAll, expect, it } from "vitest";
@@ -6,6 +9,7 @@ import { ownPoolChecks } from "../../../packages/host/host-setup/src/checks/rout
 import { runAsAdmin } from "../../support/cli/run-as-admin.ts";
 import { commandBlocks } from "../../support/docs/commands.ts";
 import { DockerEngine } from "../../support/kernel/docker-engine.ts";
+import { FollowerProcess } from "../../support/kernel/follower-process.ts";
 import type { Host } from "../../support/lab/host.ts";
 import { Lab } from "../../support/lab/lab.ts";
 import { chained } from "../../support/vitest/chained.ts";
@@ -14,7 +18,7 @@ import { kernelSuite } from "./kernel-suite.ts";
 const DEADLINE_MS = 100_000;
 const SQL = { protocol: "tcp", port: 5432 } as const;
 const POOL = "10.88.0.0/16";
-const [WEB, PLAIN, VM] = ["10.88.1.10", "172.17.0.2", "10.30.0.2"];
+const [WEB, VM] = ["10.88.1.10", "10.30.0.2"];
 const RULES = `kind: Ruleset
 name: hosts
 scope: role=hv
@@ -38,6 +42,19 @@ rules:
     peers: [{ workloads: role=lab }]
     entries: [{ protocol: any }]
 `;
+const PROJECTS = `kind: Containers
+name: plain
+project: plain
+hosts: engine=docker
+labels: { role: lab }
+---
+kind: Containers
+name: web
+project: web
+hosts: engine=docker
+labels: { role: web }
+`;
+const [PLAIN_ID, WEB_ID] = ["plain_hv-1", "web_hv-1"];
 
 // Two real agents, a real control plane and a real Docker engine.
 kernelSuite("the guests guide", () => {
@@ -77,11 +94,16 @@ kernelSuite("the guests guide", () => {
   }
 
   beforeAll(async () => {
+    const lists = mkdtempSync(join(tmpdir(), "ringwall-guide-"));
+    const listOf = (address: string) => join(lists, address, "containers.json");
     const hypervisor = (address: string, ...args: string[]) => ({
       addresses: [`${address}/24`],
       labels: "role=hv",
       hasGuests: true,
-      agent: { args: ["--addresses", address, "--drift-interval-ms", "3000", ...args] },
+      agent: {
+        args: ["--addresses", address, "--drift-interval-ms", "3000", ...args],
+        environment: { RINGWALL_CONTAINER_LIST: listOf(address) },
+      },
     });
     lab = await Lab.start({
       hosts: {
@@ -93,29 +115,28 @@ kernelSuite("the guests guide", () => {
     });
     [one, two] = [lab.host("hv-1"), lab.host("hv-2")];
     docker = lab.use(await DockerEngine.start(one));
+    lab.use(new FollowerProcess([docker.socket], listOf("10.20.8.11")));
+    await lab.ringwall("label hv-1 engine=docker");
+    await lab.apply(PROJECTS);
     await lab.ringwall("mode hv-2 enforced --wait=60");
   });
 
   afterAll(() => lab?.[Symbol.asyncDispose]());
 
   it("names a container on Docker's default network, and stops it where an admin deny names it", async () => {
-    await lab.ringwall("workload admit plain --host hv-1 role=lab");
-    await one.listGuests({ plain: PLAIN });
-    await docker.sh("docker run -d --name plain busybox httpd -f");
-    await shows("plain", /SYNCED.*masqueraded +172\.17\.0\.2/s);
+    await docker.sh("docker run -d --name plain -l ringwall.io/guest=plain busybox httpd -f");
+    await shows(PLAIN_ID, /SYNCED.*masqueraded +172\.17\.0\.2/s);
     expect(await ringwall("doctor")).toMatch(/masqueraded guests.*plain/);
-    await lab.synced(["plain"]);
+    await lab.synced([PLAIN_ID]);
     expect(await dial("plain", two.address(), SQL.port)).not.toMatch(/open/);
-    expect(await ringwall("explain plain hv-2 5432/tcp --expect-verdict denied")).toMatch(
+    expect(await ringwall(`explain ${PLAIN_ID} hv-2 5432/tcp --expect-verdict denied`)).toMatch(
       /keep-lab-out.*exit 0$/s,
     );
   });
 
   it("filters containers by their own labels in a routed pool", async () => {
-    await lab.ringwall("workload admit web-1 --host hv-1 role=web");
-    await one.listGuests({ plain: "10.88.1.11", "web-1": WEB });
     await docker.sh(`docker network create guests --subnet 10.88.1.0/24
-      docker run -d --name web-1 --network guests --ip ${WEB} busybox httpd -f -p 8080`);
+      docker run -d --name web-1 -l ringwall.io/guest=web --network guests --ip ${WEB} busybox httpd -f -p 8080`);
     const { routes } = await new NetworkReader({ netns: `/run/netns/${one.host.netns}` }).read();
     const poolTodos = () =>
       ownPoolChecks({ RINGWALL_ROUTED: POOL }, routes, readOn(one)).map(({ todo }) => todo);
@@ -126,15 +147,17 @@ kernelSuite("the guests guide", () => {
     await two.sh(block("docker=route"));
     await docker.sh(`docker network disconnect bridge plain
       docker network connect --ip 10.88.1.11 guests plain`);
-    // Both guests were listed before their network existed, so they are DEGRADED until the next check.
-    await shows("plain", /^(?!.*masqueraded)(?=.*10\.88\.1\.11).*SYNCED/s);
-    await shows("web-1", /^(?!.*masqueraded)(?=.*10\.88\.1\.10).*SYNCED/s);
-    await lab.ringwall("mode web-1 enforced --wait=60");
+    await shows(PLAIN_ID, /^(?!.*masqueraded)(?=.*10\.88\.1\.11).*SYNCED/s);
+    await shows(WEB_ID, /^(?!.*masqueraded)(?=.*10\.88\.1\.10).*SYNCED/s);
+    await lab.ringwall(`mode ${WEB_ID} enforced --wait=60`);
     await until(() => dial("web-1", two.address(), SQL.port), /open/);
     await until(() => dial(two, WEB, 8080), /open/);
     expect(await dial("plain", two.address(), SQL.port)).toMatch(/timed out/);
     expect(await dial("plain", WEB, 8080)).toMatch(/timed out/);
-    await until(() => ringwall("explain plain hv-2 5432/tcp --expect-verdict denied"), /exit 0$/);
+    await until(
+      () => ringwall(`explain ${PLAIN_ID} hv-2 5432/tcp --expect-verdict denied`),
+      /exit 0$/,
+    );
     // The agent reports gaps in its own time, and an enforced guest has one until its bridge port is found.
     await until(() => ringwall("doctor"), /^(?!.*(masqueraded|degraded)).*SYNCED/s);
   });
@@ -150,7 +173,7 @@ kernelSuite("the guests guide", () => {
 
   it("drops and shows a container's packets from the address of its neighbour or of another host", async () => {
     await docker.sh(`docker rm -f plain
-      docker run -d --name plain --network guests --ip 10.88.1.11 --cap-add NET_ADMIN busybox httpd -f`);
+      docker run -d --name plain -l ringwall.io/guest=plain --network guests --ip 10.88.1.11 --cap-add NET_ADMIN busybox httpd -f`);
     await until(
       () => one.sh("nft list set bridge ringwall_ports own4"),
       /"veth\w+" \. 10\.88\.1\.11/,
@@ -167,10 +190,12 @@ kernelSuite("the guests guide", () => {
     }
     const seen = await two.sh("nft list set ip seen sources");
     expect(sources.filter((source) => seen.includes(source))).toEqual(["10.88.1.77"]);
-    await shows("plain", /SYNCED dropped \d+\+ packets that had another workload's address/);
+    await shows(PLAIN_ID, /SYNCED dropped \d+\+ packets that had another workload's address/);
     expect(await ringwall("get workloads")).toMatch(/plain.* dropped \d+\+ packets/);
     expect(await ringwall("doctor")).toMatch(/forged sources +plain/);
-    expect(await ringwall("explain plain web-1 8080/tcp")).toMatch(/for plain, hv-1 has dropped/);
+    expect(await ringwall(`explain ${PLAIN_ID} ${WEB_ID} 8080/tcp`)).toMatch(
+      /for plain_hv-1, hv-1 has dropped/,
+    );
     expect(await one.agent.page("/metrics")).toMatch(
       /source_drops_total{kind="forged-address".*} [1-9]/,
     );
@@ -183,18 +208,17 @@ kernelSuite("the guests guide", () => {
       one.sh(`echo ${value} > /proc/sys/net/bridge/bridge-nf-call-iptables`);
     await setFiltering(0);
     await until(() => dial("plain", WEB, 8080), /open/);
-    await shows("web-1", /DEGRADED.*br_netfilter/);
+    await shows(WEB_ID, /DEGRADED.*br_netfilter/);
     await setFiltering(1);
-    await shows("web-1", /SYNCED/);
+    await shows(WEB_ID, /SYNCED/);
   });
 
   it("reports and closes a VM that has moved, until it is admitted on its new host", async () => {
-    const stopped = { plain: [], "web-1": [] };
     await lab.ringwall("workload admit vm --host hv-1 role=hv");
-    await one.listGuests({ ...stopped, vm: [] });
+    await one.listGuests({ vm: [] });
     await shows("vm", /SYNCED/);
     await lab.ringwall("mode vm enforced --wait=60");
-    await one.listGuests(stopped);
+    await one.listGuests({});
     await shows("vm", /DEGRADED.*hv-1 does not list this guest/);
     expect(one.agent.log).toContain("the guests file does not list it");
 

@@ -1,6 +1,6 @@
 /**
  * The steps of image builds, which the engines do not list. A new port is a build's if every container
- * of its bridge has another port, according to an answer that is newer than the port's packet (ADR 55).
+ * of its bridge has another port, according to an answer that is newer than the port's packet (ADR 54).
  */
 import { connect } from "node:net";
 import { text } from "node:stream/consumers";

@@ -52,7 +52,7 @@ const ASK_MS = { first: 50, again: 250 };
 const REVIEW_MS = 25;
 
 /**
- * Holds the first packets of new containers until the rules for them are loaded (ADR 55). No method
+ * Holds the first packets of new containers until the rules for them are loaded (ADR 54). No method
  * rejects: without the queue, those packets are dropped.
  */
 export class FirstPackets {

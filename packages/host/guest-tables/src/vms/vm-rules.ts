@@ -1,4 +1,4 @@
-/** The rules of the port table that keep a VM closed at an address or on a host where it has no policy (ADR 56). */
+/** The rules of the port table that keep a VM closed at an address or on a host where it has no policy (ADR 55). */
 import { PORT_KINDS } from "@ringwall/host-network";
 import {
   type BindingSet,

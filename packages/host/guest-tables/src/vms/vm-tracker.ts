@@ -1,4 +1,4 @@
-/** Follows the VMs of the guests file by their MAC addresses, and tells them from their unlisted neighbours (ADR 56). */
+/** Follows the VMs of the guests file by their MAC addresses, and tells them from their unlisted neighbours (ADR 55). */
 import { isDeepStrictEqual } from "node:util";
 import { normalizeCidr, prefixMatcher } from "@ringwall/addresses";
 import {

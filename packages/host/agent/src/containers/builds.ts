@@ -11,7 +11,8 @@ import { type Container, type ContainerList, ContainerSchema } from "@ringwall/w
 import { censusSocketOf } from "@ringwall/wire/node";
 import { parseContainerList } from "./container-list.ts";
 
-const ANSWER_MS = 5000;
+/** Podman is asked for each of its containers, which takes long on a busy host. */
+const ANSWER_MS = 60_000;
 
 type PortSurvey = Pick<GuestSurvey, "hasPort" | "isPortOfNone">;
 

@@ -40,15 +40,16 @@ interface Newcomer extends Sender {
 const LIMITS = { packets: 1024, packetsOfPort: 128, copiedBytes: 128 };
 /** A packet waits at most this long. */
 const HOLD_MS = 10_000;
-/** A port whose container has no rules is held for this long. */
-const WITHOUT_RULES_MS = 30_000;
+/** A port whose container has no rules is held for about as long as TCP tries to connect. */
+const WITHOUT_RULES_MS = 120_000;
 /** How long a container with rules waits for its peers to know its address. The control plane may be down. */
 const WAITS: Partial<Record<Stage, number>> = {
   unregistered: 3000,
   registered: 500,
   unfiltered: 0,
 };
-const ASK_MS = { first: 50, again: 250 };
+/** The pause between two questions grows to `share` of the time that the port has waited. */
+const ASK_MS = { first: 50, again: 250, share: 0.2 };
 const REVIEW_MS = 25;
 
 /**
@@ -223,7 +224,7 @@ export class FirstPackets {
     newcomer.packets = packets.filter((packet) => !due.includes(packet));
     this.#release(due);
     if (stage === "unlisted" && newcomer.packets.length > 0 && nowMs >= newcomer.asksAtMs) {
-      newcomer.asksAtMs = nowMs + ASK_MS.again;
+      newcomer.asksAtMs = nowMs + Math.max(ASK_MS.again, (nowMs - sinceMs) * ASK_MS.share);
       this.#options.unlisted?.({ port, address });
     }
     const isOver = isKnown || nowMs - sinceMs >= WITHOUT_RULES_MS;

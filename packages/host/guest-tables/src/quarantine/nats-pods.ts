@@ -3,9 +3,9 @@
  * its peers does not apply to that port of Ringwall's own NATS pods. All other rules still do.
  */
 
-import { DEFAULT_NATS_PORT } from "@ringwall/host-table";
-import { familyOf } from "@ringwall/nftables";
-import type { GuestTable } from "../guest-backend.ts";
+import { DEFAULT_NATS_PORT, type TrackedConnection } from "@ringwall/host-table";
+import { familyOf, L4 } from "@ringwall/nftables";
+import type { GuestBinding, GuestTable } from "../guest-backend.ts";
 import type { GuestBody } from "../guest-body.ts";
 import { checkAddress } from "../table/bindings.ts";
 
@@ -22,6 +22,22 @@ export function natsAddresses(
       ? checkAddress(address)
       : [],
   );
+}
+
+/** The chart's ports for clients and between servers. */
+const PORTS: readonly number[] = [DEFAULT_NATS_PORT, 6222];
+
+/**
+ * True if one of Ringwall's own pods has this connection with NATS. It outlasts a policy that denies it,
+ * such as a namespace's default deny, or the correction could never arrive.
+ */
+export function isOwnNatsConnection(
+  ends: readonly (GuestBinding | undefined)[],
+  { protocol, port }: TrackedConnection,
+  namespace: string | undefined,
+): boolean {
+  const isOwn = (end: GuestBinding | undefined) => end?.workload.startsWith(`${namespace}_`);
+  return !!namespace && protocol === L4.tcp && PORTS.includes(port) && ends.some(isOwn);
 }
 
 /** Returns alternatives that match what `match` does, except the port of NATS at these addresses. */

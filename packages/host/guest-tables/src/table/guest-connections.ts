@@ -12,6 +12,7 @@ import { enforcedPart } from "@ringwall/rendered";
 import { EnforcementMode, RuleDirection, type WorkloadPolicy } from "@ringwall/wire";
 import { type GuestBinding, type GuestTable, holderOf } from "../guest-backend.ts";
 import { createStandIn, isClosingStandIn } from "../guest-body.ts";
+import { isOwnNatsConnection } from "../quarantine/nats-pods.ts";
 
 const CLOSED = createStandIn(EnforcementMode.ENFORCED);
 
@@ -19,6 +20,7 @@ const CLOSED = createStandIn(EnforcementMode.ENFORCED);
 export function guestConnectionRules(
   { bindings, vms }: GuestTable,
   natsPorts: readonly number[] | undefined,
+  ownNamespace?: string,
 ): ConnectionRules {
   const filters = new Map<WorkloadPolicy, Readonly<Record<Direction, Filter | undefined>>>();
   const filterOf = (binding: GuestBinding | undefined, direction: Direction) => {
@@ -41,6 +43,7 @@ export function guestConnectionRules(
       const [from, to] = [bindings.get(caller), bindings.get(callee)];
       // A guest always reaches itself and its engine's resolver, and the host reaches its guests.
       if (caller === callee || local.has(caller) || hasLabel(connection, TO_RESOLVER)) return [];
+      if (isOwnNatsConnection([from, to], connection, ownNamespace)) return [];
       const found = [filterOf(from, "outbound"), filterOf(to, "inbound")];
       return found.flatMap((filter): Check | [] => (filter ? { filter, port } : []));
     },

@@ -10,6 +10,7 @@ import {
 import type { DriftReport, OwnHostCalls } from "@ringwall/host-table";
 import {
   ConnectionEnder,
+  type ConnectionRules,
   type DeferredOperation,
   deferredOperation,
   PolicyDriver,
@@ -196,9 +197,9 @@ export class NftablesGuestBackend implements GuestBackend {
     const { table, isCompiled } = plan;
     this.#connections ??= await this.#inheritConnections();
     if (before === undefined) await this.#connections.forget(await this.#losesQuarantine(source));
-    const rules = guestConnectionRules(source, natsPorts);
+    const rules = this.#connectionRules(source);
     if (isCompiled && before && liftsQuarantine(before.source, source))
-      await this.#ender.release(rules, guestConnectionRules(before.source, natsPorts));
+      await this.#ender.release(rules, this.#connectionRules(before.source));
     await this.#connections.prepare(table.bindings);
     const update = this.#driver.installed === before ? plan.update : undefined;
     this.#firstPackets.pause();
@@ -340,7 +341,7 @@ export class NftablesGuestBackend implements GuestBackend {
     const ports = await this.#ports.repair();
     await this.#firstPackets.repair();
     if (report.repaired > 0) {
-      const rules = guestConnectionRules(table.source, this.#options.natsPorts?.());
+      const rules = this.#connectionRules(table.source);
       await this.#ender.follow(rules, "reloaded");
     }
     const detail = [report.detail, ports.detail].filter(Boolean).join("; ");
@@ -461,5 +462,9 @@ export class NftablesGuestBackend implements GuestBackend {
     );
     if (compiled.ok) return this.#driver.check(compiled.table);
     return { ok: false, errorText: [...compiled.refused.values()].join("; ") };
+  }
+
+  #connectionRules(source: GuestTable): ConnectionRules {
+    return guestConnectionRules(source, this.#options.natsPorts?.(), this.#options.ownNamespace);
   }
 }

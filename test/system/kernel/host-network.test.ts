@@ -179,7 +179,12 @@ kernelSuite("the host's network over rtnetlink", () => {
       async () => sorted(await listNeighbours(netns)),
       async () => sorted((await json("ip -json neigh show nud all")).map(neighbour)),
     );
-    const entry = ({ ifname, mac, dst }) => ({ link: indexes[ifname], mac, remote: dst });
+    const entry = ({ ifname, mac, dst, state }) => ({
+      link: indexes[ifname],
+      mac,
+      remote: dst,
+      isLearned: state !== "permanent" && state !== "static",
+    });
     await expectSame(
       async () => sorted(await listForwarding(netns)),
       async () => sorted((await json("bridge -json fdb")).map(entry)),

@@ -36,6 +36,9 @@ const TAP_RELAY = `
   for my $i (0, 1) { next if fork; close STDOUT; close STDERR;
     syswrite($taps[1 - $i], $_) while sysread($taps[$i], $_, 65536); exit }`;
 
+/** Without an interactive nft, each script passes the wrapper. */
+const ONE_SHOT = 'case "$*" in *-i) exit 1; esac';
+
 kernelSuite("a guest on a shared bridge", () => {
   let lab: GuestLab;
   let backend: NftablesGuestBackend;
@@ -302,7 +305,7 @@ kernelSuite("a guest on a shared bridge", () => {
   });
 
   it("keeps its policy, and is reported, if the kernel has no bridge family", async () => {
-    const nft = `[ "$*" = "-f -" ] || exec nft "$@"; sed s/^table.bridge/unsupported/ | nft -f -`;
+    const nft = `${ONE_SHOT}; [ "$*" = "-f -" ] || exec nft "$@"; sed s/^table.bridge/unsupported/ | nft -f -`;
     backend = lab.backend({ nft: inNetns(lab.netns("node"), ["sh", "-c", nft, "nft"]) });
     await install({ bridged1: ISOLATED });
     await check([], [only(0, unicast("far", "bridged1"))]);
@@ -312,7 +315,7 @@ kernelSuite("a guest on a shared bridge", () => {
   it("gets its port table from a retry after a passing failure", async () => {
     const fault = join(lab.directory, "no-bridge-tables");
     await writeFile(fault, "");
-    const nft = `[ "$*" = "-f -" ] && [ -e ${fault} ] || exec nft "$@"; sed s/^table.bridge/unsupported/ | nft -f -`;
+    const nft = `${ONE_SHOT}; [ "$*" = "-f -" ] && [ -e ${fault} ] || exec nft "$@"; sed s/^table.bridge/unsupported/ | nft -f -`;
     backend = lab.backend({ nft: inNetns(lab.netns("node"), ["sh", "-c", nft, "nft"]) });
     await install({ bridged1: ISOLATED });
     expect(await gaps()).toContain("CONFIG_NF_TABLES_BRIDGE");

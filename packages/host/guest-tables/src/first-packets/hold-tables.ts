@@ -18,11 +18,15 @@ export const HOLD_QUEUE = 21_087;
 /** Loads the tables. Calls must not overlap, and reject with `backend-unavailable`. */
 export class HoldTables {
   readonly #nft: readonly string[];
+  readonly #listers: ReadonlyMap<string, NftLister>;
   /** The script that has filled the kernel's table. Undefined if that is not known. */
   #filled: string | undefined;
 
   constructor(nft: readonly string[]) {
     this.#nft = nft;
+    this.#listers = new Map(
+      [MARKING, QUEUEING].map((table) => [table, new NftLister(netnsOf(nft), table)]),
+    );
   }
 
   /** Queues the packets from `subnets`, except at the ports in `started`. */
@@ -60,8 +64,7 @@ export class HoldTables {
 
   async #existing(): Promise<string[]> {
     const existing: string[] = [];
-    for (const table of [MARKING, QUEUEING])
-      if (await new NftLister(netnsOf(this.#nft), table).listTerse()) existing.push(table);
+    for (const [table, lister] of this.#listers) if (await lister.listTerse()) existing.push(table);
     return existing;
   }
 

@@ -15,6 +15,8 @@ export interface Sender {
 
 export interface FirstPacketsOptions {
   readonly nft: readonly string[];
+  /** Brings the port table up to date, which a short job's first packet cannot wait for. Never rejects. */
+  readonly followLinks: () => Promise<void>;
   /** Called from time to time while packets wait for a container that the engine has not listed. */
   readonly unlisted?: ((sender: Sender) => void) | undefined;
   readonly warn?: ((message: string) => void) | undefined;
@@ -50,7 +52,7 @@ const WAITS: Partial<Record<Stage, number>> = {
 };
 /** The pause between two questions grows to `share` of the time that the port has waited. */
 const ASK_MS = { first: 50, again: 250, share: 0.2 };
-const REVIEW_MS = 25;
+const REVIEW_MS = 10;
 
 /**
  * Holds the first packets of new containers until the rules for them are loaded (ADR 54). No method
@@ -192,6 +194,8 @@ export class FirstPackets {
       this.#release([{ id }]);
       return;
     }
+    if (!this.#newcomers.has(port) && this.#rules?.stageOf(port, newcomer.address) === "unlisted")
+      void this.#options.followLinks().then(() => this.#review());
     newcomer.packets = [...newcomer.packets, { id, bytes, sinceMs }];
     this.#newcomers.set(port, newcomer);
   }

@@ -136,9 +136,15 @@ export class PortGuard {
     return this.#binder?.placements ?? [];
   }
 
-  /** See `PortTable.mayUse`. */
+  /** See `PortTable.mayUse`. False while the kernel's table is not known. */
   mayUse(port: number, address: string): boolean {
-    return this.#table.mayUse(port, address);
+    const isInForce = this.#driver.installed === this.#table || !this.#table.bindsPorts;
+    return isInForce && this.#table.mayUse(port, address);
+  }
+
+  /** Follows the links now, without asking for guests. Never rejects. */
+  async followLinks(): Promise<void> {
+    await this.#attempt(() => this.#follow());
   }
 
   /** Returns the bridge port on which a listed address has announced itself. */

@@ -142,7 +142,8 @@ export class NftablesGuestBackend implements GuestBackend {
       nft: options.nft,
       vms: this.#vms,
     });
-    this.#firstPackets = new FirstPackets({ nft, warn, unlisted: options.unlisted });
+    const followLinks = () => this.#ports.followLinks();
+    this.#firstPackets = new FirstPackets({ nft, warn, followLinks, unlisted: options.unlisted });
     this.survey = new KernelSurvey({
       table: () => this.#table,
       lister: this.#driver.lister,

@@ -37,8 +37,8 @@ export const MUTATIONS: readonly RuleMutation[] = [
     "decide-tier-order",
     "decide tries the baseline tier first",
     DECIDE,
-    "a.tier - b.tier",
-    "b.tier - a.tier",
+    "tierRank(a.tier) - tierRank(b.tier)",
+    "tierRank(b.tier) - tierRank(a.tier)",
   ),
   mutation(
     "decide-rule-order",

@@ -13,6 +13,7 @@ import {
 import { memoize, RuleAction, RuleTier } from "@ringwall/wire";
 import type { LabelIndex } from "../labels/label-index.ts";
 import type { PeerSources } from "../peers/peer-sources.ts";
+import { getOrInsert } from "../store/get-or-insert.ts";
 import type { StringInterner } from "../store/string-interner.ts";
 import { YieldBudget } from "../store/yield-budget.ts";
 import type { Fleet } from "../workloads/fleet.ts";
@@ -84,7 +85,7 @@ export class ReceiverDenials {
     this.#isStale =
       isMachineGuest(spec) ||
       sites.has(spec.id) ||
-      rulesetStore.denying.values().some(({ scope }) => labels.matches(scope, set));
+      [...rulesetStore.denying].some(({ scope }) => labels.matches(scope, set));
   }
 
   touchAll(): void {
@@ -153,7 +154,7 @@ export class ReceiverDenials {
         const version = isIpv6(address) ? 6 : 4;
         const ports = through || published.length > 0 ? JSON.stringify([through, published]) : "";
         const create = (): Target => ({ rules, version, through, published, addresses: [] });
-        targets.getOrInsertComputed(`${key} ${version} ${ports}`, create).addresses.push(address);
+        getOrInsert(targets, `${key} ${version} ${ports}`, create).addresses.push(address);
       };
       const hasLaterTiers = rules.some(({ tier }) => tier !== RuleTier.ADMIN);
       for (let at = rules.length === 0 ? -1 : roles.sets.count(set) - 1; at >= 0; at--) {
@@ -201,7 +202,7 @@ export class ReceiverDenials {
     const byMatches = new Map<string, readonly ReceiverRule[]>();
     const compiled = new Map<ReceiverRule, CompiledRule>();
     const compile = (each: ReceiverRule) =>
-      compiled.getOrInsertComputed(each, ({ rule, addresses }) => {
+      getOrInsert(compiled, each, ({ rule, addresses }) => {
         const peers = Array.from(addresses, (cidr) => ({ cidr }));
         return { ...rule, source: sources.hold(peers, "plain") };
       });
@@ -213,7 +214,7 @@ export class ReceiverDenials {
         rulesForSender(all, sender, version, groups),
       );
       const key = [v4, v6].map((rules) => rules.map((rule) => numbers.get(rule))).join(" ");
-      const common = byMatches.getOrInsertComputed(key, () =>
+      const common = getOrInsert(byMatches, key, () =>
         receiverRules(targets, ({ rules, version }) =>
           rules.filter((rule) => (version === 4 ? v4 : v6).includes(rule)),
         ),
@@ -226,7 +227,7 @@ export class ReceiverDenials {
         .sort()
         .join();
       const create = () => former.get(content) ?? rulesetStore.adopt(rules);
-      this.#ofGuest.set(sender.workload, this.#byContent.getOrInsertComputed(content, create));
+      this.#ofGuest.set(sender.workload, getOrInsert(this.#byContent, content, create));
     }
     for (const { source } of compiled.values()) sources.release(source);
   }
@@ -242,9 +243,13 @@ export class ReceiverDenials {
 
 /** Spares a site's addresses with a rule of their own, so that all sites share the large sets. */
 function withoutOwnSite(rules: readonly ReceiverRule[], own: ReadonlySet<string>): ReceiverRule[] {
-  const kept = rules.filter(({ addresses }) => !addresses.isSubsetOf(own));
+  const kept = rules.filter(
+    ({ addresses }) => addresses.size > own.size || [...addresses].some((each) => !own.has(each)),
+  );
   const denials = kept.filter(({ rule }) => rule.ordering?.action === RuleAction.DENY);
   if (denials.length === 0) return [];
-  const spared = new Set(denials.flatMap(({ addresses }) => [...own.intersection(addresses)]));
+  const spared = new Set(
+    denials.flatMap(({ addresses }) => [...own].filter((each) => addresses.has(each))),
+  );
   return spared.size === 0 ? kept : [ownSiteRule(spared), ...kept];
 }

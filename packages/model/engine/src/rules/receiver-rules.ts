@@ -1,7 +1,9 @@
 /** Turns what receivers deny a masqueraded guest into rules of the receiver tier. */
+
 import { hash } from "node:crypto";
 import { type DeniedTraffic, denialAt, deniedTraffic, type PolicyRule } from "@ringwall/policy";
 import { icmpTypesOfPorts, Protocol, RuleAction, RuleDirection, RuleTier } from "@ringwall/wire";
+import { getOrInsert } from "../store/get-or-insert.ts";
 import type { CompiledRule } from "./ruleset.ts";
 
 /** A port of a host that leads to a container. */
@@ -45,7 +47,7 @@ export function receiverRules(
     for (const denied of deniedAt(target, matching(target))) {
       const rule = ruleFor(denied);
       const key = `${rule.authored}/${rule.protocol}`;
-      const { addresses } = byId.getOrInsertComputed(key, () => ({ rule, addresses: new Set() }));
+      const { addresses } = getOrInsert(byId, key, () => ({ rule, addresses: new Set<string>() }));
       for (const address of target.addresses) addresses.add(address);
     }
   }

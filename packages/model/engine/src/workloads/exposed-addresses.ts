@@ -1,4 +1,5 @@
 import { isIpv6, packetCidr } from "@ringwall/addresses";
+import { getOrInsert } from "../store/get-or-insert.ts";
 import { SetMultimap } from "../store/set-multimap.ts";
 import type { StringInterner } from "../store/string-interner.ts";
 
@@ -21,7 +22,7 @@ export class ExposedAddresses {
   /** Returns the addresses in a canonical subnet. */
   within(subnet: string): ReadonlySet<number> {
     const [isV6, length] = [isIpv6(subnet), subnet.slice(subnet.indexOf("/"))];
-    const index = this.#indexes.getOrInsertComputed(`${isV6}${length}`, () => {
+    const index = getOrInsert(this.#indexes, `${isV6}${length}`, () => {
       const created = { isV6, length, texts: new SetMultimap<string, number>() };
       for (const text of this.#holders.keys()) this.#file(created, text, "add");
       return created;

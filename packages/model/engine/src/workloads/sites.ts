@@ -5,6 +5,7 @@ import {
   siteOf,
   type WorkloadSpec,
 } from "@ringwall/policy";
+import { getOrInsert } from "../store/get-or-insert.ts";
 import { IdAllocator } from "../store/id-allocator.ts";
 import { SetMultimap } from "../store/set-multimap.ts";
 import type { StringInterner } from "../store/string-interner.ts";
@@ -127,15 +128,19 @@ export class Sites {
     const subnets = (spec.host === undefined && spec.privateSubnets) || [];
     if (!isGuest && gateways.length + subnets.length === 0) return;
     const id = siteOf(spec);
-    const site = this.#byId.getOrInsertComputed(id, () => ({
-      index: this.#ids.allocate(),
+    const site = getOrInsert(
+      this.#byId,
       id,
-      guests: new Set(),
-      holders: new SetMultimap(),
-      visible: new SetMultimap(),
-      host: undefined,
-      extent: "none",
-    }));
+      (): Site => ({
+        index: this.#ids.allocate(),
+        id,
+        guests: new Set(),
+        holders: new SetMultimap(),
+        visible: new SetMultimap(),
+        host: undefined,
+        extent: "none",
+      }),
+    );
     const addresses = isGuest ? isolation.peerAddresses(spec) : [];
     const local = spec.local?.addresses ?? [];
     const hold = (some: readonly string[]) => this.#texts.holdCidrs(some);
@@ -205,7 +210,10 @@ export class Sites {
 
   /** Returns the addresses of a site's guests that are not local, and that a guest of another host has too. */
   #shared({ visible, guests }: Site): number[] {
-    return [...visible.keys()].filter((text) => !this.#exposed.holdersOf(text).isSubsetOf(guests));
+    return [...visible.keys()].filter((text) => {
+      for (const holder of this.#exposed.holdersOf(text)) if (!guests.has(holder)) return true;
+      return false;
+    });
   }
 
   #track(member: Member, action: "add" | "delete"): void {

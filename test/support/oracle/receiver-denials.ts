@@ -173,7 +173,7 @@ function socketsOf({ host, local }: WorkloadSpec, members: readonly Member[]) {
     outer
       .filter((each) =>
         ["0.0.0.0", "::"].includes(hostAddress)
-          ? familyOf(each) === familyOf(hostAddress)
+          ? each.includes(":") === hostAddress.includes(":")
           : each === hostAddress,
       )
       .map((address) => ({ address, protocol: WITH_PORTS[protocol] ?? "", hostPort, port })),

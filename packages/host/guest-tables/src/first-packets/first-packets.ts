@@ -15,7 +15,7 @@ export interface Sender {
 
 export interface FirstPacketsOptions {
   readonly nft: readonly string[];
-  /** Brings the port table up to date, which a short job's first packet cannot wait for. Never rejects. */
+  /** Updates the port table at once, because a short job may end before a link event is handled. Never rejects. */
   readonly followLinks: () => Promise<void>;
   /** Called from time to time while packets wait for a container that the engine has not listed. */
   readonly unlisted?: ((sender: Sender) => void) | undefined;

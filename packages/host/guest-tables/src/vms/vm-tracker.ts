@@ -145,8 +145,8 @@ function addressesOf({ bindings }: PortGuests): (id: string) => string[] {
 }
 
 /**
- * Whoever answers at a listed address counts as its VM. If a MAC address comes back, those that have
- * answered in between were another machine's, which DHCP had given the address.
+ * Records the MAC address seen at each listed address as its VM's. If an earlier one returns, the later
+ * ones are forgotten: they belonged to another machine that had leased the address.
  */
 function rememberMacs(before: VmMemory["vms"], { guests, placements }: VmSight): VmMemory["vms"] {
   const listedOf = addressesOf(guests);

@@ -265,7 +265,7 @@ groups:
         for: 5m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $value }} registry records can't be read by this build; their partitions are paused"
+          summary: "{{ $value }} registry records can't be read by this build; those workloads keep their last policy"
           runbook: docs/runbook.md#ringwallregistryunreadable
       - alert: RingwallContentMissing
         expr: max(ringwall_content_missing) > 0 or increase(ringwall_content_damaged_total[10m]) > 0

@@ -1,6 +1,6 @@
 /**
- * Measures a commit that changes up to 10,000 workloads' bodies, from the request until every
- * partition's VersionBatch is stored. Uses a real nats-server, with one renderer and one
+ * Measures a commit that changes up to 10,000 workloads' bodies, from the request until its
+ * VersionBatch is stored. Uses a real nats-server, with one renderer and one
  * version-keeper as separate processes. The cases show that the message count grows with the number
  * of workload classes, not with the workloads per class. The baseline is one message per workload.
  * With RINGWALL_BENCH_SYNCED=1 the server syncs every write, as in deploy/.

@@ -9,13 +9,20 @@ import {
   partitionsPatch,
   READ_ONCE,
   SHORT_MARKERS,
-  shortTombstones,
+  SHORT_TOMBSTONES,
+  SMALL_RECORDS,
 } from "./simulation/patches.ts";
 
 // The mutations run only in the full tier, so this is how a change learns that it outdated one.
 it("every patch of the sources finds its text exactly once", { tags: "core" }, () => {
   const sources = globSync(`${PACKAGE_FOLDERS}/src/**/*.ts`, { cwd: ROOT });
-  const settings = [partitionsPatch(4), READ_ONCE, SHORT_MARKERS, ...shortTombstones(4)];
+  const settings = [
+    partitionsPatch(4),
+    READ_ONCE,
+    SHORT_MARKERS,
+    SMALL_RECORDS,
+    ...SHORT_TOMBSTONES,
+  ];
   const all = [{ name: "settings", patches: settings }, ...MUTATIONS, ...RULE_MUTATIONS];
   const outdated = all.flatMap(({ name, patches }) =>
     patches.flatMap(({ file, find }) => {

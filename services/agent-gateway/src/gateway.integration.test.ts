@@ -93,7 +93,7 @@ async function seed(policy: WorkloadPolicy, workload = W): Promise<void> {
     commit("rw", 1),
     registered("rw", workload),
     ...stored("rw", policy),
-    epoch("rw", workload, 1n, { inputs: inputsAt(1) }),
+    epoch("rw", 1n, { inputs: inputsAt(1) }),
     advance("rw", workload, undefined, { version: 1, policy }),
   );
 }
@@ -213,7 +213,7 @@ describe("a gateway on a real nats-server", () => {
       commit("rw", 1),
       registered("rw", W),
       ...stored("rw", B),
-      epoch("rw", W, 2n, { inputs: { ...inputsAt(1), generation: inputsAt(1).generation - 1n } }),
+      epoch("rw", 2n, { inputs: { ...inputsAt(1), generation: inputsAt(1).generation - 1n } }),
     );
     await eventually("agent is listed", stateOf, (state) => state !== undefined);
     expect(agent.status.version).toBe(1n);
@@ -332,7 +332,7 @@ describe("two gateways", () => {
     await eventually("the copy is reported", async () =>
       (await list()).some(({ reason }) => reason === StatusReason.DUPLICATE),
     );
-    await append(batch("rw", W, { inputs: inputsAt(1) }));
+    await append(batch("rw", { inputs: inputsAt(1) }));
     await append(
       ...stored("rw", B),
       advance("rw", W, { version: 1, policy: A }, { version: 2, policy: B }),

@@ -39,7 +39,7 @@ class Writer implements Reducer {
     if (message.kind === "start") {
       const begin = WORKLOADS.flatMap((workload) => [
         registered("rw", workload),
-        epoch("rw", workload, 1n, { inputs: inputsAt(1) }),
+        epoch("rw", 1n, { inputs: inputsAt(1) }),
       ]);
       const entries = [commit("rw", 1), ...BODIES.flatMap((each) => stored("rw", each)), ...begin];
       return [...entries.map(append), tick(500)];

@@ -45,7 +45,7 @@ describe("a gateway whose CONFIG is empty", () => {
 
   it("pushes no policy that is left in VERSIONS", () => {
     const bench = empty();
-    bench.feed(...stored("rw", A), epoch("rw", "web-1", 1n));
+    bench.feed(...stored("rw", A), epoch("rw", 1n));
     bench.feed(advance("rw", "web-1", undefined, { version: 1, policy: A }));
     bench.hello();
     expect(bench.pushes()).toEqual([]);
@@ -239,7 +239,7 @@ describe("policy content", () => {
       ["web-3", C],
     ] as const) {
       bench.feed(registered("rw", workload));
-      bench.feed(epoch("rw", workload, 1n, { inputs: inputsAt(1) }));
+      bench.feed(epoch("rw", 1n, { inputs: inputsAt(1) }));
       bench.feed(advance("rw", workload, undefined, { version: 1, policy }));
       bench.hello(workload);
     }

@@ -8,7 +8,6 @@ import {
   urgent,
 } from "@ringwall/actor";
 import type { Operations, ServiceEnv, ServiceReducer } from "@ringwall/bus";
-import { isBelow } from "@ringwall/streams";
 import { PolicyCaches } from "./content/policy-caches.ts";
 import type { GatewayContext } from "./context.ts";
 import { GatewayFailureDetector } from "./gateways/failure-detector.ts";
@@ -71,22 +70,18 @@ class Gateway implements ServiceReducer {
     const context = { names, instance, heartbeatMs, outbox, tasks, keepalives, stalls, moment };
     const logs = new Logs(context, environment, {
       moved: () => {
-        wideSets.reviewAll();
+        wideSets.review();
         sessions.queue.addAll(sessions.reconciler.blocked);
         sessions.cluster.onLogsMoved();
-        sessions.handover.onRendered();
-      },
-      confirmed: () => {
-        wideSets.reviewAll();
         sessions.handover.onRendered();
       },
       registered: (workload) => changes.onRegistryChange(workload),
       readdressed: () => sessions.guests.reviewAddresses(),
       registryLost: () => changes.onRegistryLost(),
       headsLost: () => pages.guestMarks.endTickets(),
-      recorded: (record, taken) => {
-        changes.onVersionRecord(record, taken);
-        wideSets.review(taken.partition);
+      recorded: (record, change) => {
+        changes.onVersionRecord(record, change);
+        wideSets.review();
       },
     });
     const content = new PolicyCaches(context, logs, {
@@ -206,11 +201,9 @@ class Gateway implements ServiceReducer {
   }
 
   status() {
-    const reached = this.#logs.partitions.map((partition) => partition.reached);
-    const lowest = reached.reduce((low, inputs) => (isBelow(inputs, low) ? inputs : low));
     return {
       peers: this.#failureDetector.peers,
-      inputs: lowest,
+      inputs: this.#logs.versions.reached,
       heldQuarantines: heldQuarantines(this.#sessions.table.sessions),
     };
   }

@@ -36,17 +36,10 @@ export const GUESTS_PER_PUSH = 500;
 /** A push takes no further guest once its manifests and sets have reached this size. */
 export const GUEST_PUSH_BYTES = 8 * 1024 * 1024;
 
-/** The shortest and the longest time for which a push waits for the next batch of a change. */
-export const BATCH_WAIT_MS = 200;
-export const MAX_BATCH_WAIT_MS = 3000;
-
-/** Longest time for which a push waits for later changes. */
-export const GATHER_MS = 100;
-
 /** Longest time for which a push waits for the bodies of other guests, once it has the whole change. */
 export const BODY_GATHER_MS = 1000;
 
-/** Longest time for which a push waits for a change whose batches keep arriving. */
+/** Longest time for which a push waits for the rest of a batch. */
 export const MAX_GATHER_MS = 10_000;
 
 /** Replaces `MAX_GATHER_MS` for a push that a starting guest waits for. */

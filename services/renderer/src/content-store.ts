@@ -16,7 +16,7 @@ export class ContentStore {
   readonly #context: RendererContext;
   /** Monotonic time of each object's last write, by digest. */
   readonly #stored = new Map<string, number>();
-  readonly #inFlight = new Map<string, Uint8Array>();
+  readonly #inFlight = new Set<string>();
   #prunedMs = 0;
 
   constructor(context: RendererContext) {
@@ -45,16 +45,13 @@ export class ContentStore {
 
   /**
    * Encodes the objects of these bodies that are not stored yet. Call it before yielding, because a later
-   * flush may free them. Bytes of writes in flight are reused, so a body that many partitions share is
-   * encoded once.
+   * flush may free them.
    */
   unstored(source: Pick<Engine, "objectsOf">, bodies: Iterable<string>): Map<string, Uint8Array> {
     const objects = new Map<string, Uint8Array>();
     for (const body of bodies) {
       for (const { digest, encode } of source.objectsOf(body)) {
-        if (!objects.has(digest) && !this.#isFresh(digest)) {
-          objects.set(digest, this.#inFlight.get(digest) ?? encode());
-        }
+        if (!objects.has(digest) && !this.#isFresh(digest)) objects.set(digest, encode());
       }
     }
     return objects;
@@ -69,7 +66,7 @@ export class ContentStore {
   *#put(objects: readonly (readonly [string, Uint8Array])[]): Task<void> {
     const beganMs = this.#context.moment().monotonicMs;
     this.#prune(beganMs);
-    for (const [digest, bytes] of objects) this.#inFlight.set(digest, bytes);
+    for (const [digest] of objects) this.#inFlight.add(digest);
     try {
       yield* chain((tag) =>
         objects.flatMap(([digest, bytes]) => this.#appends(tag, digest, bytes)),

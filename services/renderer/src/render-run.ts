@@ -13,13 +13,11 @@ import {
 } from "@ringwall/actor";
 import { Admission, HeadTree } from "@ringwall/config-tree";
 import { Engine } from "@ringwall/engine";
-import { type Configuration, hasClusterRoutes, POLICY_MODULE } from "@ringwall/policy";
+import { type Configuration, POLICY_MODULE } from "@ringwall/policy";
 import {
-  ALL_PARTITIONS,
   ConfigReader,
   HEADER,
   isLaterCommit,
-  partitionOf,
   RegistryFollower,
   type RegistryKey,
   readBlob,
@@ -28,13 +26,12 @@ import { fromHex, type Inputs, InputsSchema, type RenderSummary, toHex } from "@
 import { ContentStore } from "./content-store.ts";
 import type { RendererContext } from "./context.ts";
 import { Debounce } from "./debounce.ts";
+import { EarlyFlags } from "./flags/early-flags.ts";
+import { EnforcedFlags } from "./flags/enforced-flags.ts";
+import { FlagSender } from "./flags/flag-sender.ts";
 import { type RendererHistory, RenderGate } from "./held/render-gate.ts";
-import { EarlyFlags } from "./partition/early-flags.ts";
-import { EnforcedFlags } from "./partition/enforced-flags.ts";
-import { Heads } from "./partition/heads.ts";
-import { PartitionWriter } from "./partition/partition-writer.ts";
-import { ProgressNotice } from "./partition/progress-notice.ts";
-import { UnchangedWriter } from "./partition/unchanged-writer.ts";
+import { Heads } from "./log/heads.ts";
+import { LogWriter } from "./log/log-writer.ts";
 import { RefusedWorkloads } from "./refused/refused-workloads.ts";
 import { ClusterInput } from "./registry/cluster-input.ts";
 import { RegistryFeed } from "./registry/registry-feed.ts";
@@ -50,8 +47,7 @@ const WANTED_AGE_MS = 5_000;
 /**
  * One run of the renderer. It reads CONFIG and REGISTRY from the start and checks that they match
  * the inputs that later records refer to. It then renders each window of changes and passes the
- * result to the writers of the owned partitions. The run ends if a stream is recreated or rolled
- * back.
+ * result to the writer. The run ends if a stream is recreated or rolled back.
  */
 export class RenderRun {
   readonly #context: RendererContext;
@@ -65,14 +61,13 @@ export class RenderRun {
   readonly #routes: RouteMonitor;
   readonly #content: ContentStore;
   readonly #heads = new Heads();
-  readonly #flags = new EnforcedFlags();
+  readonly #flags = new EnforcedFlags(this.#heads, this.#registry);
+  readonly #flagSender: FlagSender;
   readonly #earlyFlags: EarlyFlags;
   readonly #refused: RefusedWorkloads;
   readonly #debounce: Debounce;
   readonly #pace: RenderPace;
-  readonly #writers: readonly PartitionWriter[];
-  readonly #unchanged: UnchangedWriter;
-  readonly #progress: ProgressNotice;
+  readonly #writer: LogWriter;
   #applied: Configuration | undefined;
   /** Traces of the changes that are not rendered yet. */
   readonly #traces = new TraceCoalescer();
@@ -86,11 +81,7 @@ export class RenderRun {
     this.#routes = new RouteMonitor(context, this.#engine);
     this.#content = new ContentStore(context);
     this.#debounce = new Debounce(context.options.quietMs, context.options.windowMs);
-    this.#pace = new RenderPace(context.options.restMs, {
-      isPending: (partition) => this.#flags.hasPending(partition),
-      isUnread: (partition) =>
-        this.#registry.flaggedAt(partition) > Number(this.inputs?.registryRevision ?? 0n),
-    });
+    this.#pace = new RenderPace(context.options.restMs);
     this.#earlyFlags = new EarlyFlags(context);
     const wake = () => context.tasks.signal(WAKE);
     this.#follower = new RegistryFollower(context, {
@@ -131,8 +122,8 @@ export class RenderRun {
       unknownPeer: () => this.#unknownPeer(),
       changed: wake,
     });
-    this.#refused = new RefusedWorkloads(context, (workloads) => this.#revisit(workloads));
-    const host = {
+    this.#refused = new RefusedWorkloads(context, (workloads) => this.#writer.enqueue(workloads));
+    const parts = {
       refused: this.#refused,
       context,
       source: this.#engine,
@@ -141,13 +132,14 @@ export class RenderRun {
       registry: this.#registry,
       content: this.#content,
       gate: this.#gate,
-      reached: (partition: number, batch: Inputs | undefined) =>
-        this.#unchanged.reached(partition, batch),
     };
-    this.#writers = ALL_PARTITIONS.map((each) => new PartitionWriter(host, each));
-    this.#unchanged = new UnchangedWriter({ ...host, writers: this.#writers });
-    const isWanted = () => this.#applied !== undefined && hasClusterRoutes(this.#applied);
-    this.#progress = new ProgressNotice({ ...host, writers: this.#writers, isWanted });
+    this.#writer = new LogWriter({ ...parts, moved: () => this.#flagSender.wakeAll() });
+    this.#flagSender = new FlagSender({ ...parts, writer: this.#writer });
+  }
+
+  /** Emits only while it is open. */
+  get writer(): Pick<LogWriter, "open" | "close" | "requestFullBatch"> {
+    return this.#writer;
   }
 
   /** True once the records that existed at startup have been read. */
@@ -173,30 +165,13 @@ export class RenderRun {
     this.#config.open();
     this.#follower.start();
     this.#context.tasks.start(this.#run());
-    this.#unchanged.start();
-    this.#progress.start();
-    this.#routes.start(() => this.#writers[0]?.isOpen === true);
+    this.#routes.start(() => this.#writer.isOpen);
     this.#reportReadiness();
   }
 
   /** Stops following the streams and cancels all tasks. */
   end(): void {
     this.#context.tasks.dropAll();
-  }
-
-  /** Starts emitting a partition. */
-  open(partition: number): void {
-    this.#writers[partition]?.open();
-  }
-
-  /** Stops emitting a partition. */
-  close(partition: number): void {
-    this.#writers[partition]?.close();
-  }
-
-  /** Handles a version-keeper's request for a full batch. */
-  requestFullBatch(partition: number): void {
-    this.#writers[partition]?.requestFullBatch();
   }
 
   /** Handles a request for missing content by rewriting the objects that this run still has. */
@@ -209,12 +184,7 @@ export class RenderRun {
   /** Handles a gateway's request to report a revision of REGISTRY. The gateway repeats it. */
   requestReport(revision: bigint): void {
     const { inputs } = this.#heads;
-    if (inputs === undefined) return;
-    if (inputs.registryRevision >= revision) {
-      this.#unchanged.requestReport(inputs);
-      this.#unchanged.wake();
-      return;
-    }
+    if (inputs === undefined || inputs.registryRevision >= revision) return;
     // Not every record causes a render.
     const { monotonicMs } = this.#context.moment();
     const isIdle = this.#debounce.waitMs(monotonicMs) === undefined;
@@ -226,27 +196,27 @@ export class RenderRun {
     if (this.#cluster.apply(record)) this.#noteChange(moment().monotonicMs, true);
     if (key?.kind !== "workload") return;
     const { id, partition } = key;
-    this.#engine.apply([this.#registry.apply(id, partition, record)]);
+    this.#engine.apply([this.#registry.apply(id, record)]);
     if (this.#registry.unreadable.has(id)) {
       outbox.count("ringwall_registry_unreadable_total");
       const fields = { workload: id, sequence: record.sequence };
       outbox.log("error", "a registry record can't be read by this build", fields);
     }
-    if (this.#review(partition, id)) this.#writers[partition]?.wake();
+    if (this.#flags.review(id)) this.#flagSender.wake(partition);
     this.#addTrace(record);
     const wasLastAwaited = this.#earlyFlags.settle(id);
     const isTrusted = this.#gate.reason === undefined && this.#follower.isConsistent;
-    const added = isTrusted && this.#writers[partition]?.isOpen && this.#registry.getIfNew(id);
+    const added = isTrusted && this.#writer.isOpen && this.#registry.getIfNew(id);
     if (added) this.#earlyFlags.request(partition, added, record.headers[HEADER.trace]);
     // A revocation is stored as an expiry.
     this.#noteChange(moment().monotonicMs, this.#registry.get(id)?.presence === "expired");
-    if (wasLastAwaited || this.#pace.awaitsFlags(partition)) this.#context.tasks.signal(WAKE);
+    if (wasLastAwaited || this.#pace.awaitsFlag(id)) this.#context.tasks.signal(WAKE);
   }
 
   /** Returns a workload that was never readable, if rendering without it could lift a denial. */
   #unknownPeer(): string | undefined {
     const { configuration } = this.#tree;
-    const id = [...this.#registry.unreadable.keys()].find((each) => !this.#registry.get(each));
+    const id = this.#registry.unreadable.values().find((each) => !this.#registry.get(each));
     if (id === undefined || configuration === undefined) return undefined;
     const { rulesets } = this.#cluster.merge(configuration);
     const mayDeny = rulesets
@@ -286,10 +256,9 @@ export class RenderRun {
     tasks.signal(WAKE);
   }
 
-  /** Compares a workload's head with its registry record. True if its pending flags changed. */
-  #review(partition: number, id: string): boolean {
-    const head = this.#heads.of(partition).get(id);
-    return this.#flags.review(partition, id, head, this.#registry);
+  /** True if a flag has arrived that a workload's body waits for. */
+  get #hasAwaitedFlag(): boolean {
+    return this.#registry.unreadFlags.some((id) => this.#pace.awaitsFlag(id));
   }
 
   /** The render loop: one flush per debounce window. */
@@ -312,7 +281,7 @@ export class RenderRun {
         yield* waitForSignal(WAKE, options.heldCheckMs);
       } else if (waitMs === undefined || !this.#follower.isConsistent) {
         yield* waitForSignal(WAKE, 60_000);
-      } else if (restMs > 0 && !this.#pace.hasAwaitedFlag) {
+      } else if (restMs > 0 && !this.#hasAwaitedFlag) {
         yield* waitForSignal(WAKE, restMs);
       } else if (waitMs > 0) {
         yield* pause(waitMs);
@@ -348,8 +317,6 @@ export class RenderRun {
     if (inputs === undefined || state.kind !== "admitted") return;
     const { monotonicMs: beganMs } = moment();
     const joined = this.#traces.take();
-    const awaited = this.#registry.takeAwaitedPartitions();
-    const hasContainerChange = this.#registry.takeContainerChange();
     this.#registry.beginRender();
     this.#earlyFlags.reset();
     this.#debounce.close(beganMs);
@@ -373,32 +340,20 @@ export class RenderRun {
     }
     const { wideSets } = this.#engine;
     if (wideSets !== undefined) inputs.wideSets = fromHex(wideSets);
-    const renewed = isLaterCommit(inputs, this.#heads.inputs)
-      ? Map.groupBy(this.#engine.usersOfChangedSets(), partitionOf)
-      : new Map<number, string[]>();
-    // Accepting a state starts a new generation, which every partition must confirm with a batch.
-    const isAccepted = inputs.generation !== this.#heads.inputs?.generation;
-    // Update heads and pending flags before waking any writer, so that no enforced policy is
+    const isCommit = isLaterCommit(inputs, this.#heads.inputs);
+    const renewed = isCommit ? this.#engine.usersOfChangedSets() : [];
+    // Update heads and pending flags before waking the writer, so that no enforced policy is
     // published before the registry lists its workload as enforced.
-    const touched = this.#heads.apply(changes, inputs, renewed);
+    const touched = this.#heads.apply(changes, inputs);
     const oversized = this.#refused.update(changes, this.#engine);
-    let changed = 0;
-    for (const [partition, ids] of touched.entries()) {
-      changed += ids.length;
-      for (const id of ids) this.#review(partition, id);
-    }
-    for (const id of weakened.keys()) this.#review(partitionOf(id), id);
+    for (const id of [...touched, ...weakened.keys()]) this.#flags.review(id);
+    this.#registry.endRender(Number(inputs.registryRevision));
     if (!this.#pace.isUrgent) this.#earlyFlags.resume(configuration, inputs);
-    this.#pace.endRender(this.#engine.width, beganMs);
+    this.#pace.endRender(this.#engine.width, beganMs, this.#flags.unflagged());
+    const changed = touched.length + renewed.length;
     const trace = joined === undefined ? undefined : this.#span(joined, inputs, changed);
-    for (const [partition, writer] of this.#writers.entries()) {
-      const needsBatch = isAccepted || awaited.has(partition);
-      writer.markRenewed(renewed.get(partition) ?? []);
-      writer.enqueueChanges(touched[partition] ?? [], needsBatch, trace);
-    }
-    this.#revisit(oversized);
-    if (hasContainerChange) this.#unchanged.requestReport(inputs);
-    this.#unchanged.wake();
+    this.#flagSender.trace = trace;
+    this.#writer.enqueue([...touched, ...oversized], renewed, trace);
     this.#reportReadiness();
     const tookMs = moment().monotonicMs - beganMs;
     outbox.observe("ringwall_render_seconds", tookMs / 1000);
@@ -406,13 +361,6 @@ export class RenderRun {
     outbox.gauge("ringwall_render_skipped_rows", changes.skippedRows);
     this.#routes.measure();
     outbox.count("ringwall_render_changed_total", {}, changed);
-  }
-
-  /** Has the writers of these workloads check whether their logs are still up to date. */
-  #revisit(workloads: readonly string[]): void {
-    for (const [partition, ids] of Map.groupBy(workloads, partitionOf)) {
-      this.#writers[partition]?.enqueueChanges(ids, false);
-    }
   }
 
   /** Records a span for one window's render and returns its trace context. */
@@ -429,11 +377,12 @@ export class RenderRun {
     return trace;
   }
 
-  /** Reports readiness, and wakes the writers if the gate is open. */
+  /** Reports readiness, and wakes the writer if the gate is open. */
   #reportReadiness(): void {
     this.#gate.reportReadiness(this.#heads.inputs !== undefined);
     if (this.#gate.reason === undefined) {
-      for (const writer of this.#writers) writer.wake();
+      this.#writer.wake();
+      this.#flagSender.wakeAll();
     }
   }
 

@@ -1,4 +1,4 @@
-import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
+import { create, toBinary } from "@bufbuild/protobuf";
 import {
   api,
   type Bus,
@@ -8,15 +8,12 @@ import {
   serviceOptions,
   startService,
 } from "@ringwall/bus";
-import { partitionOf } from "@ringwall/streams";
 import { eventually, type NatsServer, startNats } from "@ringwall/testkit";
 import {
   CommitPlaceSchema,
   ContentWantSchema,
   EnforcementMode,
-  FullBatchWantSchema,
   type HeldRequest,
-  RenderBatchSchema,
 } from "@ringwall/wire";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { rendererService } from "./index.ts";
@@ -66,21 +63,13 @@ const problem = (service: RunningService, words: RegExp) =>
     (text) => words.test(text),
   );
 
-const batchesOf = (id: string, enough: (batches: StoredBatch[]) => boolean) =>
-  eventually(`batches of ${id}`, () => plane.batches(id), enough);
+const batchesOf = (enough: (batches: StoredBatch[]) => boolean) =>
+  eventually("batches", () => plane.batches(), enough);
 
 const RULESET = "policy/ruleset/to-db/ruleset.yaml";
 const rules = (port: number) =>
   `kind: Ruleset\nname: to-db\nscope: app=db\nrules:\n  - name: sql\n    peers:\n` +
   `      - workloads: app=web\n    entries:\n      - {protocol: tcp, ports: [${port}]}\n`;
-const ROUTE = `kind: TrafficRoute
-namespace: pay
-name: payments
-clusterIP: true
-sources: [{ kubernetes.io/namespace: pay }]
-destinations: [{ service: pay/payments }]
-split: [{ weight: 1, tags: { service: pay/payments } }]
-`;
 const MODE = "policy/inventory/db/inventory.yaml";
 const mode = (text: string) => `kind: Inventory\nname: db\nworkload: db\nmode: ${text}\n`;
 
@@ -94,30 +83,29 @@ describe("renderer", () => {
 
     await plane.commit({ [RULESET]: rules(5432) });
     await ready(service);
-    const first = lastBody(await batchesOf("db", (each) => each.length > 0), "db");
+    const first = lastBody(await batchesOf((each) => each.length > 0), "db");
     const policy = await plane.policy(first);
     expect(policy.mode).toBe(EnforcementMode.VISIBILITY);
     expect(policy.inboundRules[0]?.peerCidrs).toEqual(["10.0.0.2/32"]);
 
     await plane.workload("web", { labels: { app: "web" }, addresses: ["10.0.0.3"] });
-    const changed = await batchesOf("db", (each) => lastBody(each, "db") !== first);
+    const changed = await batchesOf((each) => lastBody(each, "db") !== first);
     expect(changed.at(-1)?.batch.full).toBe(false);
     expect((await plane.policy(lastBody(changed, "db"))).inboundRules[0]?.peerCidrs).toEqual([
       "10.0.0.3/32",
     ]);
 
     await plane.remove("db");
-    await batchesOf("db", (each) => each.at(-1)?.batch.removed[0] === "db");
+    await batchesOf((each) => each.at(-1)?.batch.removed[0] === "db");
   });
 
   it("writes a batch for a recreated pod even if its body is unchanged", async () => {
     await plane.commit({ [RULESET]: rules(5432) });
     await plane.workload("db", { labels: { app: "db" }, instance: "uid-1" });
     await ready(await start("one"));
-    await batchesOf("db", (each) => each.length > 0);
+    await batchesOf((each) => each.length > 0);
     const revision = await plane.workload("db", { labels: { app: "db" }, instance: "uid-2" });
     const batches = await batchesOf(
-      "db",
       (each) => each.at(-1)?.batch.inputs?.registryRevision === BigInt(revision),
     );
     expect(batches.at(-1)?.batch).toMatchObject({ full: false, set: [] });
@@ -127,64 +115,20 @@ describe("renderer", () => {
     await plane.commit({ [RULESET]: rules(5432) });
     const service = await start("one");
     await ready(service);
-    await eventually(
-      "a full batch in every partition",
-      () => plane.lastSequence("RENDERED"),
-      (sequence) => sequence === 64,
-    );
+    await batchesOf((each) => each.length === 1);
     const sequence = await plane.commit({ [RULESET]: rules(5433) });
-    for (const id of ["db", "web", "api"]) {
-      await eventually(
-        "the commit",
-        () => plane.reached(id),
-        (reached) => reached === sequence,
-      );
-    }
-    expect(await plane.lastSequence("RENDERED")).toBe(65);
+    await eventually("the commit", async () => (await plane.reached()) === sequence);
+    expect(await plane.lastSequence("RENDERED")).toBe(2);
   });
 
-  it("reports all partitions as unchanged when several instances share them", async () => {
+  it("says that a record of REGISTRY is rendered, although it changes no body", async () => {
+    await plane.workload("db");
     await plane.commit({ [RULESET]: rules(5432) });
-    const services = [await start("one"), await start("two")];
-    await Promise.all(services.map(ready));
-    const ids = Array.from({ length: 40 }, (_, index) => `w-${index}`);
-    for (let port = 5433; port < 5436; port += 1) {
-      const sequence = await plane.commit({ [RULESET]: rules(port) });
-      for (const id of ids) {
-        await eventually(
-          "the commit in each partition",
-          () => plane.reached(id),
-          (reached) => reached === sequence,
-        );
-      }
-    }
-  });
-
-  it("says how far every partition is rendered, but only while a route has clusterIP", async () => {
-    const notices = async () => {
-      const stream = bus.names.stream("OWNERS");
-      const filter = { subjects_filter: bus.names.renderProgressAll };
-      const { subjects = {} } = (await bus.jsm.streams.info(stream, filter)).state;
-      const read = (last_by_subj: string) => bus.jsm.streams.getMessage(stream, { last_by_subj });
-      const records = await Promise.all(Object.keys(subjects).map(read));
-      return records.flatMap((each) =>
-        each ? fromBinary(RenderBatchSchema, each.data).unchanged : [],
-      );
-    };
-    await plane.commit({ [RULESET]: rules(5432) });
-    await Promise.all([await start("one"), await start("two")].map(ready));
-    await plane.workload("db", { labels: { app: "db" } });
-    await batchesOf("db", (each) => lastBody(each, "db") !== undefined);
-    expect(await notices()).toEqual([]);
-
-    await plane.commit({ "policy/traffic-route/pay/payments/traffic-route.yaml": ROUTE });
-    for (const change of [() => plane.workload("web"), () => plane.workload("api")]) {
-      const revision = BigInt(await change());
-      await eventually("a notice for every partition", notices, (all) => {
-        const current = all.filter(({ inputs }) => inputs?.registryRevision === revision);
-        return new Set(current.flatMap(({ partitions }) => partitions)).size === 64;
-      });
-    }
+    await ready(await start("one"));
+    await batchesOf((each) => each.length === 1);
+    const registryRevision = BigInt(await plane.workload("db"));
+    const [, last] = await batchesOf((each) => each.length === 2);
+    expect(last?.batch).toMatchObject({ inputs: { registryRevision }, set: [] });
   });
 
   it("emits the same bodies after a restart, in one full batch", async () => {
@@ -192,30 +136,29 @@ describe("renderer", () => {
     await plane.commit({ [RULESET]: rules(5432) });
     const before = await start("one");
     await ready(before);
-    const first = lastBody(await batchesOf("db", (each) => each.length > 0), "db");
+    const first = lastBody(await batchesOf((each) => each.length > 0), "db");
     await before.stop();
     const after = await start("two");
     await ready(after);
-    const batches = await batchesOf("db", (each) => each.length > 1);
+    const batches = await batchesOf((each) => each.length > 1);
     expect(batches).toHaveLength(2);
     expect(batches[1]?.batch.full).toBe(true);
     expect(lastBody(batches, "db")).toBe(first);
   });
 
-  it("shares partitions between two instances and takes them over when one stops", async () => {
+  it("has one of two instances write, and the other take over when it stops", async () => {
     await plane.commit({ [RULESET]: rules(5432) });
     const one = await start("one");
-    const two = await start("two");
-    await Promise.all([ready(one), ready(two)]);
-    const ask = () => api(bus).callAll("service.status", {});
-    await eventually("an even share", ask, (answers) =>
-      answers.every(({ slots }) => slots.length === 32),
-    );
+    await batchesOf((each) => each.length === 1);
+    await ready(await start("two"));
+    const answers = await api(bus).callAll("service.status", {});
+    expect(answers.flatMap(({ slots }) => slots)).toEqual(["renderer.writer"]);
+    expect(await plane.batches()).toHaveLength(1);
     await one.stop();
     await plane.workload("db", { labels: { app: "db" } });
     await plane.workload("web", { labels: { app: "web" } });
     for (const id of ["db", "web"]) {
-      await batchesOf(id, (each) => lastBody(each, id)?.length === 64);
+      await batchesOf((each) => lastBody(each, id)?.length === 64);
     }
   });
 
@@ -224,12 +167,12 @@ describe("renderer", () => {
     await plane.commit({ [RULESET]: rules(5432) });
     const service = await start("one");
     await ready(service);
-    const [own] = await batchesOf("db", (each) => each.length > 0);
+    const [own] = await batchesOf((each) => each.length > 0);
     if (own?.batch.inputs === undefined) throw new Error("a batch has inputs");
     const inputs = own.batch.inputs;
-    await plane.foreignBatch("db", { inputs, full: true, count: 1 });
+    await plane.foreignBatch({ inputs, full: true, count: 1 });
     await plane.workload("db", { labels: { app: "db" }, outbounds: ["shop/api"] });
-    const batches = await batchesOf("db", (each) => each.length > 2);
+    const batches = await batchesOf((each) => each.length > 2);
     expect(batches[2]?.batch.full).toBe(true);
     expect(lastBody(batches, "db")).toHaveLength(64);
   });
@@ -239,13 +182,13 @@ describe("renderer", () => {
     await plane.commit({ [RULESET]: rules(5432) });
     const service = await start("one");
     await ready(service);
-    const weak = lastBody(await batchesOf("db", (each) => each.length > 0), "db");
+    const weak = lastBody(await batchesOf((each) => each.length > 0), "db");
     await plane.commit({ [MODE]: mode("enforced") });
     await new Promise((resolve) => setTimeout(resolve, 300));
-    expect(lastBody(await plane.batches("db"), "db")).toBe(weak);
+    expect(lastBody(await plane.batches(), "db")).toBe(weak);
 
     const asked = plane.markEnforced();
-    const batches = await batchesOf("db", (each) => lastBody(each, "db") !== weak);
+    const batches = await batchesOf((each) => lastBody(each, "db") !== weak);
     expect(asked[0]).toEqual({ ids: ["db"], enforced: true });
     expect((await plane.policy(lastBody(batches, "db"))).mode).toBe(EnforcementMode.ENFORCED);
     const marked = BigInt(await plane.lastSequence("REGISTRY"));
@@ -254,21 +197,21 @@ describe("renderer", () => {
     await plane.commit({ [MODE]: undefined });
     await eventually(
       "that commit",
-      () => plane.reached("db"),
+      () => plane.reached(),
       (reached) => reached === plane.head.sequence,
     );
-    expect(lastBody(await plane.batches("db"), "db")).toBe(lastBody(batches, "db"));
+    expect(lastBody(await plane.batches(), "db")).toBe(lastBody(batches, "db"));
 
     await plane.commit({ [MODE]: mode("visibility") });
     await eventually(
       "the commit that weakens nobody",
-      () => plane.reached("db"),
+      () => plane.reached(),
       (reached) => reached === plane.head.sequence,
     );
-    expect(lastBody(await plane.batches("db"), "db")).toBe(lastBody(batches, "db"));
+    expect(lastBody(await plane.batches(), "db")).toBe(lastBody(batches, "db"));
 
     await plane.commit({}, { weakens: ["db"] });
-    await batchesOf("db", (each) => lastBody(each, "db") === weak);
+    await batchesOf((each) => lastBody(each, "db") === weak);
     await eventually("the mark to go", () => asked.at(-1)?.enforced === false);
   });
 
@@ -289,7 +232,7 @@ describe("renderer", () => {
     const asked = plane.markEnforced();
     await ready(await start("one"));
     const modeOf = async (id: string) =>
-      (await plane.policy(lastBody(await batchesOf(id, (each) => each.length > 0), id))).mode;
+      (await plane.policy(lastBody(await batchesOf((each) => each.length > 0), id))).mode;
     expect(await modeOf("db")).toBe(EnforcementMode.VISIBILITY);
     expect(await modeOf("web")).toBe(EnforcementMode.ENFORCED);
     await eventually("the mark to go", () => asked.length > 0);
@@ -301,16 +244,16 @@ describe("renderer", () => {
     await plane.commit({ [RULESET]: rules(5432) });
     const service = await start("one");
     await ready(service);
-    const before = await batchesOf("db", (each) => each.length > 0);
+    const before = await batchesOf((each) => each.length > 0);
     await plane.commit({ [RULESET]: rules(99_999) });
     await problem(service, /held: head commit .*port-range/);
     await plane.workload("db", { labels: { app: "db" }, addresses: ["10.0.0.1"] });
     await plane.commit({ [RULESET]: rules(5433) }, { blobs: false });
     await problem(service, /held: head commit .*is not stored/);
-    expect(await plane.batches("db")).toHaveLength(before.length);
+    expect(await plane.batches()).toHaveLength(before.length);
     await plane.commit({ [RULESET]: rules(5434) });
     await ready(service);
-    await batchesOf("db", (each) => lastBody(each, "db") !== lastBody(before, "db"));
+    await batchesOf((each) => lastBody(each, "db") !== lastBody(before, "db"));
   });
 
   it("renders nothing until a version-keeper confirms that the control plane is not held", async () => {
@@ -343,11 +286,11 @@ describe("renderer", () => {
     const generation = BigInt(Date.now());
     const lost = new Uint8Array(32).fill(7);
     const claim = { generation: 1n, configSequence: 9n, commitId: lost, registryRevision: 1n };
-    await plane.foreignBatch("db", { inputs: claim, full: true, count: 1 });
+    await plane.foreignBatch({ inputs: claim, full: true, count: 1 });
     plane.held = ({ rendered }) => (rendered?.configSequence === 9n ? "commit 9 is lost" : "");
     const service = await start("one");
     await problem(service, /held: commit 9 is lost/);
-    expect(await plane.batches("db")).toHaveLength(1);
+    expect(await plane.batches()).toHaveLength(1);
     plane.held = () => "";
     await plane.accept({
       generation: generation + 1_000_000n,
@@ -355,10 +298,7 @@ describe("renderer", () => {
     });
     await ready(service);
     const accepted = generation + 1_000_000n;
-    const batches = await batchesOf(
-      "db",
-      (each) => each.at(-1)?.batch.inputs?.generation === accepted,
-    );
+    const batches = await batchesOf((each) => each.at(-1)?.batch.inputs?.generation === accepted);
     expect(batches[1]?.batch.full).toBe(true);
     expect(batches.at(-1)?.batch.inputs?.configSequence).toBe(BigInt(configSequence));
   });
@@ -368,10 +308,9 @@ describe("renderer", () => {
     await plane.commit({ [RULESET]: rules(5432) });
     const service = await start("one");
     await ready(service);
-    const before = await batchesOf("db", (each) => each.length > 0);
-    const want = create(FullBatchWantSchema, { partition: partitionOf("db") });
-    bus.nc.publish(bus.names.internal("batch.want"), toBinary(FullBatchWantSchema, want));
-    const after = await batchesOf("db", (each) => each.length > before.length);
+    const before = await batchesOf((each) => each.length > 0);
+    bus.nc.publish(bus.names.internal("batch.want"));
+    const after = await batchesOf((each) => each.length > before.length);
     expect(after.at(-1)?.batch.full).toBe(true);
 
     const body = lastBody(after, "db") ?? "";
@@ -392,18 +331,16 @@ describe("renderer", () => {
         [MODE]: `kind: Inventory\nname: db\nworkload: spare\nlabels: {app: ${app}}\n`,
       });
     const renewedBy = async (cause: () => unknown) => {
-      const { length } = await plane.batches("db");
+      const { length } = await plane.batches();
       await cause();
-      return (await batchesOf("db", (each) => each.length > length)).at(-1)?.batch.renewed;
+      return (await batchesOf((each) => each.length > length)).at(-1)?.batch.renewed;
     };
     const restart = async (meanwhile?: () => unknown) => {
       await services.pop()?.stop();
       await meanwhile?.();
       await start("one", "prod", { wideGuests: 1 });
     };
-    const want = create(FullBatchWantSchema, { partition: partitionOf("db") });
-    const askForAll = () =>
-      bus.nc.publish(bus.names.internal("batch.want"), toBinary(FullBatchWantSchema, want));
+    const askForAll = () => bus.nc.publish(bus.names.internal("batch.want"));
     await plane.workload("hv", { takesWideSets: true });
     await plane.workload("db", { labels: { app: "db" }, host: "hv" });
     await plane.workload("spare", { addresses: ["10.0.0.2"] });
@@ -418,19 +355,25 @@ describe("renderer", () => {
     expect(await renewedBy(() => restart(() => relabel("web")))).toEqual(["db"]);
   });
 
-  it("sends no full batch while a record of the partition can't be read", async () => {
+  it("holds up only the workload whose record can't be read", async () => {
     await plane.damage("db");
+    await plane.damage("gone");
+    await plane.workload("web");
     await plane.commit({ [RULESET]: rules(5432) });
-    const service = await start("one");
-    await ready(service);
-    await eventually(
-      "batches of the others",
-      () => plane.lastSequence("RENDERED"),
-      (sequence) => sequence === 63,
-    );
-    expect(await plane.batches("db")).toEqual([]);
+    await ready(await start("one"));
+    const [first] = await batchesOf((each) => each.length > 0);
+    expect(first?.batch).toMatchObject({
+      full: true,
+      set: [{ workloads: ["web"] }],
+      refused: ["db", "gone"].map((workload) => ({
+        workload,
+        reason: expect.stringContaining("can't be read"),
+      })),
+    });
+    await plane.remove("gone");
+    await batchesOf((each) => each.at(-1)?.batch.removed.includes("gone"));
     await plane.workload("db", { labels: { app: "db" } });
-    await batchesOf("db", (each) => lastBody(each, "db")?.length === 64);
+    await batchesOf((each) => lastBody(each, "db")?.length === 64);
   });
 
   it("is held, and emits nothing, if the store is wiped while it runs", async () => {
@@ -438,7 +381,7 @@ describe("renderer", () => {
     await plane.commit({ [RULESET]: rules(5432) });
     const service = await start("one");
     await ready(service);
-    await batchesOf("db", (each) => each.length > 0);
+    await batchesOf((each) => each.length > 0);
     await nats.kill();
     await nats.wipe();
     await nats.restart();
@@ -453,11 +396,11 @@ describe("renderer", () => {
     await plane.commit({ [RULESET]: rules(5432) });
     const service = await start("one");
     await ready(service);
-    const before = await batchesOf("db", (each) => each.length > 0);
+    const before = await batchesOf((each) => each.length > 0);
     plane.held = ({ read }) => (read?.registryRevision === 0n ? "REGISTRY ends at 0" : "");
     await bus.jsm.streams.delete(bus.names.stream("REGISTRY"));
     await ensureTopology(bus, { replicas: 1 });
     await problem(service, /held: REGISTRY ends at 0/);
-    expect(await plane.batches("db")).toHaveLength(before.length);
+    expect(await plane.batches()).toHaveLength(before.length);
   });
 });

@@ -1,6 +1,6 @@
 import { createHash } from "node:crypto";
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
-import { commitId, names, PARTITIONS, partitionOf } from "@ringwall/streams";
+import { commitId, names, partitionOf } from "@ringwall/streams";
 import {
   ConfigCommitSchema,
   ConfigRecordSchema,
@@ -16,18 +16,17 @@ import { type Append, ScriptedBus } from "./testing/scripted-bus.ts";
 
 const NAMES = names("rw");
 const TEXT = "kind: Service\nname: pg\nentries: [{protocol: tcp}]\n";
-const P = partitionOf("db");
 
 function storeCommit(
   bus: ScriptedBus,
   parent: Uint8Array<ArrayBuffer> = new Uint8Array(),
   text = TEXT,
+  path = "policy/service/pg/service.yaml",
 ) {
   const bytes = new TextEncoder().encode(text);
   const sha256 = new Uint8Array(createHash("sha256").update(bytes).digest());
   const hex = Buffer.from(sha256).toString("hex");
   bus.store("BLOBS", NAMES.blob(hex, 0), bytes, { "Rw-Count": "1" });
-  const path = "policy/service/pg/service.yaml";
   const value = create(ConfigCommitSchema, {
     parent,
     puts: [{ layer: Layer.CORE, path, sha256 }],
@@ -57,13 +56,11 @@ function begin(prepare: (bus: ScriptedBus) => void = storeCommit): ScriptedBus {
 }
 
 const isBatch = ({ stream }: Append) => stream === "RENDERED";
-const batchesOf = (bus: ScriptedBus, partition: number): RenderBatch[] =>
-  bus.appends
-    .filter((append) => isBatch(append) && append.subject === NAMES.rendered(partition))
-    .map(({ payload }) => fromBinary(RenderBatchSchema, payload));
+const batchesOf = (bus: ScriptedBus): RenderBatch[] =>
+  bus.appends.filter(isBatch).map(({ payload }) => fromBinary(RenderBatchSchema, payload));
 const workloadsOf = ({ set }: RenderBatch) => set.flatMap(({ workloads }) => workloads).sort();
 
-describe("a renderer that takes over all partitions from another", () => {
+describe("a renderer that takes over from another", () => {
   function takeOver(keeperDelayMs: number): ScriptedBus {
     const batches = begin().appends.filter(isBatch);
     return begin((bus) => {
@@ -74,63 +71,98 @@ describe("a renderer that takes over all partitions from another", () => {
       bus.keeperDelayMs = keeperDelayMs;
     });
   }
-  const served = (bus: ScriptedBus) =>
-    new Set(bus.appends.filter(isBatch).map(({ subject }) => subject)).size;
+  const served = (bus: ScriptedBus) => batchesOf(bus).length;
   const queries = (bus: ScriptedBus) =>
     bus.effects.filter((each) => each.kind === "request" && each.subject.endsWith(".held")).length;
 
-  it("waits for a slow version-keeper, and does not send it every query again", () => {
+  it("waits for a slow version-keeper, and repeats its query every 5 s at most", () => {
     const bus = takeOver(22_000);
     bus.advance(50_000);
-    expect(served(bus)).toBeGreaterThanOrEqual(PARTITIONS);
-    expect(queries(bus)).toBeLessThanOrEqual(1 + PARTITIONS + 10);
+    expect(served(bus)).toBe(1);
+    expect(queries(bus)).toBeLessThanOrEqual(10);
   });
 
   it("finishes even if each answer takes minutes", () => {
     const bus = takeOver(200_000);
     bus.advance(900_000);
-    expect(served(bus)).toBeGreaterThanOrEqual(PARTITIONS);
+    expect(served(bus)).toBe(1);
   });
 
-  it("repeats all queries after 5 s if the version-keeper has lost them", () => {
+  it("repeats a query after 5 s if the version-keeper has lost it", () => {
     const bus = takeOver(2_000);
     bus.keeperDelayMs = Number.POSITIVE_INFINITY;
     bus.advance(2_000);
-    expect([queries(bus), served(bus)]).toEqual([1 + PARTITIONS, 0]);
+    expect([queries(bus), served(bus)]).toEqual([2, 0]);
     bus.keeperDelayMs = 0;
     bus.advance(5_000);
-    expect(served(bus)).toBeGreaterThanOrEqual(PARTITIONS);
+    expect(served(bus)).toBe(1);
+  });
+});
+
+describe("while no registrar stores the flag of an enforced workload", () => {
+  const INVENTORY = "kind: Inventory\nname: db\nworkload: db\nmode: enforced\n";
+
+  function withEnforcedDb(): ScriptedBus {
+    return begin((bus) => {
+      storeCommit(bus, undefined, INVENTORY, "policy/inventory/db/inventory.yaml");
+      storeWorkload(bus, "db");
+      storeWorkload(bus, "web");
+    });
+  }
+
+  it("only that workload waits", () => {
+    const bus = withEnforcedDb();
+    storeWorkload(bus, "api");
+    bus.advance(5_000);
+    expect(batchesOf(bus).map((batch) => [workloadsOf(batch), batch.waiting])).toEqual([
+      [["web"], ["db"]],
+      [["api"], []],
+    ]);
+  });
+
+  it("its body follows in a batch whose inputs have the flag", () => {
+    const bus = withEnforcedDb();
+    const record = create(WorkloadRecordSchema, {
+      id: "db",
+      presence: Presence.LIVE,
+      enforced: true,
+    });
+    const subject = NAMES.registryWorkload(partitionOf("db"), "db");
+    const revision = bus.store("REGISTRY", subject, toBinary(WorkloadRecordSchema, record));
+    bus.advance(200);
+    const last = batchesOf(bus).at(-1);
+    expect([workloadsOf(last), last.inputs.registryRevision]).toEqual([["db"], BigInt(revision)]);
   });
 });
 
 describe("Renderer", () => {
   it("renders nothing after a skipped registry record until its reader has caught up", () => {
     const bus = begin();
-    const before = batchesOf(bus, P).length;
+    const before = batchesOf(bus).length;
     // The reader does not receive this subject, like a replica that lacks these records.
     const storeUnread = () => bus.store("REGISTRY", "unread", new Uint8Array());
     storeUnread();
     storeWorkload(bus, "db");
     storeUnread();
     bus.advance(20_000);
-    expect(batchesOf(bus, P)).toHaveLength(before);
+    expect(batchesOf(bus)).toHaveLength(before);
     storeWorkload(bus, "db", ["shop/api"]);
     bus.advance(1_000);
-    expect(batchesOf(bus, P).slice(before).map(workloadsOf)).toEqual([["db"]]);
+    expect(batchesOf(bus).slice(before).map(workloadsOf)).toEqual([["db"]]);
   });
 
   it("renders an isolated change at once, and debounces bursts for 10 to 100 ms", () => {
     const bus = begin();
-    const before = batchesOf(bus, P).length;
+    const before = batchesOf(bus).length;
     storeWorkload(bus, "db");
     bus.advance(0);
-    expect(batchesOf(bus, P)).toHaveLength(before + 1);
+    expect(batchesOf(bus)).toHaveLength(before + 1);
     for (let change = 1; change <= 12; change += 1) {
       storeWorkload(bus, "db", Array(change).fill("shop/api"));
       storeWorkload(bus, "db", [`shop/s${change}`]);
       bus.advance(9);
     }
-    expect(batchesOf(bus, P)).toHaveLength(before + 2);
+    expect(batchesOf(bus)).toHaveLength(before + 2);
   });
 
   it("stores content before the batch that references it", () => {
@@ -138,10 +170,10 @@ describe("Renderer", () => {
       storeCommit(each);
       storeWorkload(each, "db");
     });
-    const [batch] = batchesOf(bus, P);
+    const [batch] = batchesOf(bus);
     const digest = Buffer.from(batch?.set[0]?.digest ?? []).toString("hex");
     const put = bus.appends.findIndex(({ subject }) => subject === NAMES.content(digest, 0));
-    const named = bus.appends.findIndex(({ subject }) => subject === NAMES.rendered(P));
+    const named = bus.appends.findIndex(({ subject }) => subject === NAMES.rendered);
     expect(put).toBeGreaterThanOrEqual(0);
     expect(put).toBeLessThan(named);
   });
@@ -162,18 +194,18 @@ describe("Renderer", () => {
     expect(puts()).toBe(2);
   });
 
-  it("sends a full batch within a minute after another instance appends to its partition", () => {
+  it("sends a full batch within a minute after another instance has appended", () => {
     const bus = begin((each) => {
       storeCommit(each);
       storeWorkload(each, "db");
     });
-    const own = bus.appends.findLast(({ subject }) => subject === NAMES.rendered(P));
-    const before = batchesOf(bus, P).length;
+    const own = bus.appends.findLast(({ subject }) => subject === NAMES.rendered);
+    const before = batchesOf(bus).length;
     bus.advance(60_000);
-    expect(batchesOf(bus, P)).toHaveLength(before);
-    bus.store("RENDERED", NAMES.rendered(P), own?.payload ?? new Uint8Array());
+    expect(batchesOf(bus)).toHaveLength(before);
+    bus.store("RENDERED", NAMES.rendered, own?.payload ?? new Uint8Array());
     bus.advance(60_000);
-    const [answer, ...more] = batchesOf(bus, P).slice(before);
+    const [answer, ...more] = batchesOf(bus).slice(before);
     expect(answer?.full).toBe(true);
     expect(more).toEqual([]);
   });
@@ -203,13 +235,13 @@ describe("Renderer", () => {
     expect(bus.appends.filter(isBatch)).toEqual([]);
   });
 
-  it("keeps one append per partition in flight and coalesces changes that arrive meanwhile", () => {
+  it("keeps one append in flight and coalesces changes that arrive meanwhile", () => {
     const bus = begin();
-    bus.withhold = ({ subject }) => subject === NAMES.rendered(P);
-    const before = batchesOf(bus, P).length;
+    bus.withhold = ({ subject }) => subject === NAMES.rendered;
+    const before = batchesOf(bus).length;
     storeWorkload(bus, "db");
     bus.advance(200);
-    const others = inPartition(3);
+    const others = someIds(3);
     for (const id of others) {
       storeWorkload(bus, id);
       bus.advance(200);
@@ -218,16 +250,16 @@ describe("Renderer", () => {
     bus.withhold = () => false;
     bus.release();
     bus.advance(200);
-    const batches = batchesOf(bus, P).slice(before);
+    const batches = batchesOf(bus).slice(before);
     expect(batches.map(workloadsOf)).toEqual([["db"], others]);
   });
 
   it("splits a batch at 512 KiB and numbers its parts", () => {
     const bus = begin((each) => {
       storeCommit(each);
-      for (const id of inPartition(9_000, 60)) storeWorkload(each, id);
+      for (const id of someIds(9_000, 60)) storeWorkload(each, id);
     });
-    const batches = batchesOf(bus, P);
+    const batches = batchesOf(bus);
     expect(batches.map(({ index, count, full }) => [index, count, full])).toEqual([
       [0, 2, true],
       [1, 2, true],
@@ -237,13 +269,13 @@ describe("Renderer", () => {
     expect(Math.max(...sizes)).toBeLessThanOrEqual(512 * 1024);
   });
 
-  it("emits the head commit's generation and sequence to every partition", () => {
+  it("emits the head commit's generation and sequence", () => {
     const bus = begin((each) => {
       const parent = storeCommit(each);
       storeCommit(each, parent, `${TEXT}# again\n`);
     });
     const batches = bus.appends.filter(isBatch).map(({ payload }) => payload);
-    expect(batches).toHaveLength(64);
+    expect(batches).toHaveLength(1);
     for (const payload of batches) {
       const { inputs, full, set } = fromBinary(RenderBatchSchema, payload);
       expect([inputs?.generation, inputs?.configSequence]).toEqual([5n, 2n]);
@@ -257,7 +289,7 @@ describe("Renderer", () => {
       storeCommit(each, new Uint8Array(32).fill(1), `${TEXT}# other\n`);
     });
     const batches = bus.appends.filter(isBatch).map(({ payload }) => payload);
-    expect(batches).toHaveLength(64);
+    expect(batches).toHaveLength(1);
     for (const payload of batches) {
       expect(fromBinary(RenderBatchSchema, payload).inputs?.configSequence).toBe(1n);
     }
@@ -268,34 +300,28 @@ describe("Renderer", () => {
       storeCommit(each);
       storeWorkload(each, "db");
     });
-    const before = batchesOf(bus, P).length;
+    const before = batchesOf(bus).length;
     bus.lose("REGISTRY");
     expect(bus.effects.findLast(({ kind }) => kind === "ready")).toMatchObject({ ready: false });
     bus.advance(3_000);
-    const after = batchesOf(bus, P).slice(before);
+    const after = batchesOf(bus).slice(before);
     expect(after.map(({ full }) => full)).toEqual([true]);
     expect(after.flatMap(workloadsOf)).toEqual(["db"]);
   });
 
-  it("counts malformed batch and content requests as unreadable", () => {
+  it("counts a malformed request for content as unreadable", () => {
     const bus = begin();
     const payload = new Uint8Array([0xff]);
-    bus.send(NAMES.internal("batch.want"), payload, "r1");
-    bus.send(NAMES.internal("content.want"), payload);
+    bus.send(NAMES.internal("content.want"), payload, "r1");
     expect(bus.effects.filter(({ kind }) => kind === "reply")).toHaveLength(1);
     const unreadable = bus.effects.filter(
       (effect) => effect.kind === "count" && effect.name === "ringwall_unreadable_requests_total",
     );
-    expect(unreadable).toHaveLength(2);
+    expect(unreadable).toHaveLength(1);
   });
 });
 
-/** Ids of the partition of `db`, sorted, at least `chars` long. */
-function inPartition(count: number, chars = 0): string[] {
-  const ids: string[] = [];
-  for (let at = 0; ids.length < count; at += 1) {
-    const id = `w${at}`.padEnd(chars, "x");
-    if (partitionOf(id) === P) ids.push(id);
-  }
-  return ids.sort();
+/** Returns sorted ids that are at least `chars` long. */
+function someIds(count: number, chars = 0): string[] {
+  return Array.from({ length: count }, (_, at) => `w${at}`.padEnd(chars, "x")).sort();
 }

@@ -1,31 +1,17 @@
-import type { DescMessage, MessageShape } from "@bufbuild/protobuf";
 import { type Effect, type Message, pause, type StepClock, type Task } from "@ringwall/actor";
-import {
-  partitionOfSlot,
-  type ServiceEnv,
-  type ServiceReducer,
-  Slots,
-  serviceContext,
-} from "@ringwall/bus";
-import { ALL_PARTITIONS } from "@ringwall/streams";
-import {
-  ContentWantSchema,
-  FullBatchWantSchema,
-  type Inputs,
-  type RenderSummary,
-  readMessage,
-} from "@ringwall/wire";
+import { type ServiceEnv, type ServiceReducer, Slots, serviceContext } from "@ringwall/bus";
+import { ContentWantSchema, type Inputs, type RenderSummary, readMessage } from "@ringwall/wire";
 import type { RendererContext } from "./context.ts";
 import type { RendererHistory } from "./held/render-gate.ts";
 import { DEFAULT_OPTIONS, type RendererOptions } from "./options.ts";
 import { RenderRun } from "./render-run.ts";
 
-const SLOT_NAMES = ALL_PARTITIONS.map((each) => `renderer.${each}`);
+const WRITER_SLOT = "renderer.writer";
 
 /**
  * The renderer: turns the configuration and the registry into policy bodies, and appends the
- * changes to RENDERED. Every instance indexes the whole fleet but emits only the partitions whose
- * slots it owns. Fenced appends ensure that each partition has a single writer.
+ * changes to RENDERED. Every instance renders the whole fleet, but only the owner of the slot writes.
+ * The others stand by. Fenced appends ensure that the log has a single writer.
  */
 class Renderer implements ServiceReducer {
   readonly #context: RendererContext;
@@ -40,7 +26,7 @@ class Renderer implements ServiceReducer {
     const { names, instance } = env;
     const options = { ...DEFAULT_OPTIONS, ...env.options };
     this.#context = serviceContext(env, options, () => this.#moment);
-    this.#slots = new Slots({ names, instance, service: "renderer", slots: SLOT_NAMES });
+    this.#slots = new Slots({ names, instance, service: "renderer", slots: [WRITER_SLOT] });
     this.#run = this.#newRun();
   }
 
@@ -53,7 +39,7 @@ class Renderer implements ServiceReducer {
     readonly renderSummary: RenderSummary | undefined;
   } {
     return {
-      slots: [...this.#slots.owned].sort(),
+      slots: [...this.#slots.owned],
       peers: this.#slots.peers,
       inputs: this.#run.inputs,
       marksQuarantines: true,
@@ -76,7 +62,7 @@ class Renderer implements ServiceReducer {
     return this.#context.outbox.takeEffects();
   }
 
-  /** Runs slot assignment. The instance competes for slots only once it has read the streams. */
+  /** Runs slot assignment. The instance competes for the slot only once it has read the streams. */
   #stepSlots(message: Message, moment: StepClock): void {
     if (this.#sharing) {
       this.#context.outbox.pass(this.#slots.step(message, moment));
@@ -85,34 +71,28 @@ class Renderer implements ServiceReducer {
       this.#context.outbox.pass(this.#slots.step({ kind: "start" }, moment));
     }
     const { gained, lost } = this.#slots.takeChanges();
-    for (const slot of lost) this.#run.close(partitionOfSlot(slot));
-    for (const slot of gained) this.#run.open(partitionOfSlot(slot));
+    if (lost.length > 0) this.#run.writer.close();
+    if (gained.length > 0) this.#run.writer.open();
   }
 
   #start(): void {
-    const { names } = this.#context;
-    this.#listen(names.internal("content.want"), ContentWantSchema, (want) => {
+    const { names, outbox } = this.#context;
+    this.#listen(names.internal("content.want"), (payload) => {
+      const want = readMessage(ContentWantSchema, payload);
+      if (want === undefined) {
+        outbox.count("ringwall_unreadable_requests_total", { type: ContentWantSchema.name });
+        return;
+      }
       if (want.digests.length > 0) this.#run.requestContent(want.digests);
       if (want.registryRevision > 0n) this.#run.requestReport(want.registryRevision);
     });
-    this.#listen(names.internal("batch.want"), FullBatchWantSchema, ({ partition }) =>
-      this.#run.requestFullBatch(partition),
-    );
+    this.#listen(names.internal("batch.want"), () => this.#run.writer.requestFullBatch());
     this.#run.start();
   }
 
-  #listen<Schema extends DescMessage>(
-    subject: string,
-    schema: Schema,
-    take: (want: MessageShape<Schema>) => void,
-  ): void {
+  #listen(subject: string, take: (payload: Uint8Array) => void): void {
     this.#context.tasks.listen(subject, ({ payload, replyTo }) => {
-      const want = readMessage(schema, payload);
-      if (want === undefined) {
-        this.#context.outbox.count("ringwall_unreadable_requests_total", { type: schema.name });
-      } else {
-        take(want);
-      }
+      take(payload);
       if (replyTo !== undefined) {
         this.#context.outbox.add({ kind: "reply", to: replyTo, payload: new Uint8Array() });
       }
@@ -127,7 +107,7 @@ class Renderer implements ServiceReducer {
     this.#context.outbox.count("ringwall_render_lives_total");
     this.#run.end();
     this.#run = this.#newRun();
-    for (const slot of this.#slots.owned) this.#run.open(partitionOfSlot(slot));
+    if (this.#slots.owned.has(WRITER_SLOT)) this.#run.writer.open();
     this.#context.outbox.setReadiness("a stream was lost; re-reading all streams");
     this.#context.tasks.start(this.#startLater());
   }

@@ -1,33 +1,9 @@
-import { createHash } from "node:crypto";
-import type { MessageInitShape } from "@bufbuild/protobuf";
 import type { Reducer } from "@ringwall/actor";
-import { readConfigRecord } from "@ringwall/streams";
-import { type Faults, type SimActor, SimBus } from "@ringwall/testkit";
-import {
-  answerOf,
-  type CallName,
-  type CallRequestInit,
-  type CallResponse,
-  type CommitRequestSchema,
-  type Inputs,
-  Layer,
-  requestBytes,
-} from "@ringwall/wire";
+import type { Faults } from "@ringwall/testkit";
+import { answerOf, requestBytes } from "@ringwall/wire";
 import { describe, expect, it, vi } from "vitest";
 import { createKeeper } from "./keeper.ts";
-import { Feeder } from "./testing/feeder.ts";
-import { serviceFile } from "./testing/rig.ts";
-import { workloadsOf } from "./testing/stub-renderer.ts";
-import { VersionChecker } from "./testing/version-checker.ts";
-
-const OPTIONS = {
-  checkpointRecords: 10,
-  checkpointMs: 2000,
-  checkpointLookMs: 100,
-  heldCheckMs: 500,
-  wantFullMs: 100,
-  catchUpMs: 1000,
-};
+import { KeeperWorld, OPTIONS } from "./testing/keeper-world.ts";
 
 const FAULTS: Partial<Faults> = {
   lose: 0.02,
@@ -43,124 +19,10 @@ const FAULTS: Partial<Faults> = {
   restartMs: 3_000,
 };
 
-const PARTITIONS = [1, 2, 3];
-
-/** Keepers on a simulated bus with a first commit. */
-class World {
-  readonly bus: SimBus;
-  readonly keepers: SimActor[];
-  readonly feeders: readonly Feeder[];
-  checker = new VersionChecker();
-  #checked = 0;
-  #port = 442;
-  #head = new Uint8Array(0);
-
-  constructor(seed: number, keepers: number) {
-    this.bus = new SimBus({ seed });
-    const { names } = this.bus;
-    this.keepers = Array.from({ length: keepers }, (_, index) =>
-      this.bus.spawn(`keeper-${index}`, {
-        create: (life) => this.keeper(`k${index}l${life}`),
-        mayCrash: true,
-      }),
-    );
-    const inputs = this.commit();
-    this.bus.spawn("registry", { create: () => registry(names.registryWorkload(0, "x")) });
-    this.feeders = PARTITIONS.map((partition) => {
-      const feeder = new Feeder(names, inputs, partition, workloadsOf(partition, 4));
-      this.bus.spawn(`feeder-${partition}`, { create: () => feeder });
-      return feeder;
-    });
-    this.bus.onStep(() => this.#check());
-  }
-
-  keeper(instance: string): Reducer {
-    const { names } = this.bus;
-    return createKeeper({ names, instance, environment: "prod", options: OPTIONS });
-  }
-
-  #check(): void {
-    const stream = this.bus.stream("VERSIONS");
-    for (; this.#checked < stream.lastSequence; this.#checked += 1) {
-      const record = stream.at(this.#checked + 1);
-      if (record !== undefined) this.checker.take(record);
-    }
-  }
-
-  /** Wipes VERSIONS and resets the checker. */
-  wipeVersions(): void {
-    this.bus.wipe(["VERSIONS"]);
-    this.checker = new VersionChecker();
-    this.#checked = 0;
-  }
-
-  commit(): Inputs {
-    return this.change({});
-  }
-
-  /** Counts the revert commits in CONFIG. */
-  takenBack(): number {
-    const stream = this.bus.stream("CONFIG");
-    const records = Array.from({ length: stream.lastSequence }, (_, at) => stream.at(at + 1));
-    return records.filter((record) => {
-      const read = record && readConfigRecord(record);
-      return read?.case === "commit" && read.value.takesBack.length > 0;
-    }).length;
-  }
-
-  /** Commits a change to a service's port. */
-  change(more: MessageInitShape<typeof CommitRequestSchema>): Inputs {
-    this.#port += 1;
-    const { path, text = "" } = serviceFile("web", this.#port);
-    const data = new TextEncoder().encode(text);
-    const sha256 = new Uint8Array(createHash("sha256").update(data).digest());
-    const blob = { sha256, index: 0, count: 1, data };
-    this.call("config.blob", blob);
-    const puts = [{ layer: Layer.CORE, path, sha256, size: BigInt(data.length) }];
-    const expectedParent = this.#head;
-    const request = { author: "sim", environment: "prod", puts, expectedParent, ...more };
-    const { result } = this.call("config.commit", request);
-    if (result.case !== "accepted" || result.value.inputs === undefined) {
-      throw new Error(`a commit was answered with ${result.case}`);
-    }
-    this.#head = new Uint8Array(result.value.inputs.commitId);
-    return result.value.inputs;
-  }
-
-  call<Name extends CallName>(name: Name, request: CallRequestInit<Name>): CallResponse<Name> {
-    const subject = this.bus.names.api(name);
-    this.bus.runUntil("a listener", () => this.bus.core.hasListener(subject));
-    const answer = this.bus.request(subject, requestBytes(name, request));
-    this.bus.runUntil(
-      "an answer",
-      () => answer.payload !== undefined || answer.failed !== undefined,
-    );
-    if (answer.payload === undefined) throw new Error(`${name}: ${answer.failed}`);
-    return answerOf(name, answer.payload);
-  }
-
-  /** Stops faults and changes, then waits until the log matches the feeders. */
-  settle(): void {
-    this.bus.setFaults({});
-    for (const keeper of this.keepers) {
-      keeper.thaw();
-      keeper.start();
-    }
-    for (const feeder of this.feeders) feeder.changes = false;
-    this.bus.runUntil("the log to agree", () => this.agrees(), 120_000);
-  }
-
-  agrees(): boolean {
-    for (const { partition, bodies } of this.feeders) {
-      const heads = this.checker.logs.get(this.bus.names.version(partition))?.heads ?? new Map();
-      const alive = [...heads].filter(([, { digest }]) => digest !== "");
-      if (alive.length !== bodies.size) return false;
-      for (const [workload, { digest }] of alive) {
-        if (bodies.get(workload) !== digest) return false;
-      }
-    }
-    return true;
-  }
+function fedWorld(seed: number, keepers: number): KeeperWorld {
+  const world = new KeeperWorld(seed, keepers);
+  world.feed(world.commit());
+  return world;
 }
 
 /** Wraps a reducer so that it receives no messages from its reader of `stream`. */
@@ -170,25 +32,6 @@ function deafTo(stream: string, reducer: Reducer): Reducer {
       "reader" in message && message.reader.endsWith(`:${stream}`)
         ? []
         : reducer.step(message, moment),
-  };
-}
-
-/** Keeps REGISTRY ahead of the feeder's revisions. */
-function registry(subject: string) {
-  let count = 0;
-  const write = () => {
-    count += 1;
-    return {
-      kind: "append" as const,
-      tag: "write",
-      stream: "REGISTRY",
-      subject,
-      payload: new Uint8Array(1),
-    };
-  };
-  return {
-    step: (message: { kind: string }) =>
-      (message.kind === "start" || message.kind === "appended") && count < 3_000 ? [write()] : [],
   };
 }
 
@@ -206,10 +49,10 @@ function seedsOf(usual: number): number[] {
 
 describe("a query whether the control plane is held", () => {
   function ask() {
-    const world = new World(1, 1);
-    const { bus, keepers, feeders } = world;
+    const world = fedWorld(1, 1);
+    const { bus, keepers, feeder } = world;
     const { generation } = world.commit();
-    for (const feeder of feeders) feeder.changes = false;
+    feeder.changes = false;
     bus.run(15_000);
     const read = { generation, configSequence: 9n, registryRevision: 5n, registryTimeUnixMs: 1n };
     const query = requestBytes("plane.held", { read });
@@ -246,20 +89,20 @@ describe("the version-keeper in simulation", { timeout: 120_000 }, () => {
     it(`keeps every log correct despite lost, late and duplicated messages and crashes, seed ${seed}`, {
       tags: seed === 1 ? "core" : [],
     }, () => {
-      const world = new World(seed, 3);
+      const world = fedWorld(seed, 3);
       world.bus.runUntil("the first versions", () => world.agrees());
       world.bus.setFaults(FAULTS);
       world.bus.run(12_000);
       world.settle();
-      expect(world.bus.stream("VERSIONS").lastSequence).toBeGreaterThan(90);
+      expect(world.bus.stream("VERSIONS").lastSequence).toBeGreaterThan(30);
     });
   }
 
   for (const seed of seedsOf(2)) {
-    it(`takes over a frozen keeper's partitions and stays correct when it resumes, seed ${seed}`, {
+    it(`takes over a frozen keeper's log and stays correct when it resumes, seed ${seed}`, {
       tags: seed === 1 ? "core" : [],
     }, () => {
-      const world = new World(seed, 2);
+      const world = fedWorld(seed, 2);
       world.bus.runUntil("the first versions", () => world.agrees());
       const [first] = world.keepers;
       first?.freeze();
@@ -274,25 +117,21 @@ describe("the version-keeper in simulation", { timeout: 120_000 }, () => {
     it(`loses no head version when VERSIONS is wiped, seed ${seed}`, {
       tags: seed === 1 ? "core" : [],
     }, () => {
-      const world = new World(seed, 2);
+      const world = fedWorld(seed, 2);
       world.bus.run(5_000);
-      const before = new Map(
-        [...world.checker.logs].map(([subject, log]) => [subject, new Map(log.heads)]),
-      );
+      const before = new Map(world.checker.log.heads);
       world.wipeVersions();
       world.bus.run(5_000);
       world.settle();
-      for (const [subject, heads] of before) {
-        for (const [workload, { version }] of heads) {
-          const after = world.checker.logs.get(subject)?.heads.get(workload)?.version ?? 0;
-          expect(after, `${subject} ${workload}`).toBeGreaterThanOrEqual(version);
-        }
+      for (const [workload, { version }] of before) {
+        const after = world.checker.log.heads.get(workload)?.version ?? 0;
+        expect(after, workload).toBeGreaterThanOrEqual(version);
       }
     });
   }
 
   it("is not ready until it has read the partition takeovers in REGISTRY", { tags: "core" }, () => {
-    const world = new World(1, 1);
+    const world = fedWorld(1, 1);
     world.bus.runUntil("the first versions", () => world.agrees());
     const create = () => deafTo("REGISTRY", world.keeper("deaf"));
     const deaf = world.bus.spawn("deaf", { create });
@@ -306,7 +145,7 @@ describe("the version-keeper in simulation", { timeout: 120_000 }, () => {
     it(`reverts an unconfirmed commit exactly once despite clock jumps and crashes, seed ${seed}`, {
       tags: seed === 1 ? "core" : [],
     }, () => {
-      const world = new World(seed, 2);
+      const world = fedWorld(seed, 2);
       world.change({ confirmWithinMs: 10_000n });
       const [first, second] = world.keepers;
       // A keeper reads its wall clock when it first sees the commit, which can be after the answer.
@@ -331,7 +170,7 @@ describe("the version-keeper in simulation", { timeout: 120_000 }, () => {
   }
 
   it("gives a commit its time although a keeper's clock is ahead of the server's", () => {
-    const world = new World(1, 2);
+    const world = fedWorld(1, 2);
     world.bus.run(3_000);
     for (const keeper of world.keepers) keeper.clockSkewMs = 180_000;
     world.change({ confirmWithinMs: 10_000n });
@@ -344,7 +183,7 @@ describe("the version-keeper in simulation", { timeout: 120_000 }, () => {
   it("shows an unconfirmed commit as waiting while the control plane is held, then reverts it", {
     tags: "core",
   }, () => {
-    const world = new World(1, 2);
+    const world = fedWorld(1, 2);
     world.bus.run(3_000);
     world.change({ confirmWithinMs: 10_000n });
     world.bus.run(3_000);
@@ -355,12 +194,13 @@ describe("the version-keeper in simulation", { timeout: 120_000 }, () => {
     const tree = world.call("config.tree", {});
     expect(tree.waiting?.problem).toContain("the control plane is held");
     world.bus.restore(good);
+    world.checkAnew();
     world.bus.runUntil("it is taken back", () => world.takenBack() > 0);
     expect(world.takenBack()).toBe(1);
   });
 
   it("counts a failed test alert among the API failures", () => {
-    const world = new World(1, 1);
+    const world = fedWorld(1, 1);
     // Only a keeper with an HTTP client sends alerts. Without a sink, it makes no request.
     const env = {
       names: world.bus.names,
@@ -377,7 +217,7 @@ describe("the version-keeper in simulation", { timeout: 120_000 }, () => {
   });
 
   it("is held and writes nothing when CONFIG is wiped", { tags: "core" }, () => {
-    const world = new World(1, 2);
+    const world = fedWorld(1, 2);
     world.bus.run(3_000);
     world.bus.wipe(["CONFIG"]);
     world.bus.run(2_000);

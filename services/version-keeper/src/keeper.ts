@@ -2,7 +2,6 @@ import type { Effect, Message, StepClock, StoredRecord } from "@ringwall/actor";
 import {
   type JournalFolder,
   type Operations,
-  partitionOfSlot,
   type ServiceEnv,
   type ServiceReducer,
   SLOTS_CONTEXT,
@@ -11,12 +10,9 @@ import {
 } from "@ringwall/bus";
 import { Admission, HeadTree } from "@ringwall/config-tree";
 import {
-  ALL_PARTITIONS,
   Checkpoints,
   ConfigReader,
-  countPartitions,
-  toPartitionMask,
-  VersionLog,
+  type ReadVersionRecord,
   VersionReader,
 } from "@ringwall/streams";
 import { AlertSender } from "./alerts/alert-sender.ts";
@@ -39,13 +35,12 @@ import { DEFAULT_OPTIONS, type KeeperOptions } from "./options.ts";
 import { CheckpointWriter } from "./versions/checkpoints/checkpoint-writer.ts";
 import { ContentStore } from "./versions/content/content-store.ts";
 import { GarbageCollector } from "./versions/content/garbage-collector.ts";
-import { KeeperPartition } from "./versions/keeper-partition.ts";
-import { versionSignal } from "./versions/open-partition.ts";
-import { PartitionOwner } from "./versions/partition-owner.ts";
-import { RenderedReader } from "./versions/rendered-reader.ts";
+import { KeeperLog } from "./versions/keeper-log.ts";
+import { LogWriter } from "./versions/log-writer.ts";
+import { VERSION_SIGNAL } from "./versions/open-log.ts";
 
-const partitionSlot = (partition: number) => `keeper.${partition}`;
-const CONFIG_SLOT = "keeper.config";
+/** Its owner writes VERSIONS and CHECKPOINTS. */
+const WRITER_SLOT = "keeper.writer";
 /** Its owner collects unused content, sends alerts and lists the quarantines in OWNERS. */
 const COLLECTOR_SLOT = "collector";
 
@@ -81,23 +76,22 @@ export function createKeeper(env: KeeperEnv): ServiceReducer {
  *   It answers operations but is not ready, and it writes no versions or checkpoints and collects
  *   no content. A commit goes ahead only if the hold is of a kind that a commit can end.
  * - It is empty on a new installation, where it waits for the first commit and writes no versions.
- * - It serves (`#serves`) once the verdict is clear. A later verdict can hold it again.
+ * - It serves once the verdict is clear. A later verdict can hold it again.
  * - It is stopped (`#stopped`) after the `stop` message, and never serves again.
  *
- * Any instance handles commits. The other work is divided by `#slots`: there is one slot for the
- * versions of each partition, one for the checkpoints of CONFIG, and one for collecting content and
- * sending alerts. A partition's owner runs only while the instance serves and has the slot. An
- * owner whose slot was lost is stopped even if the slot has come back, so that it opens its log
- * again.
+ * Any instance handles commits. The other work is divided by `#slots`: there is one slot for writing
+ * versions and checkpoints, and one for collecting content and sending alerts. The writer runs only
+ * while the instance serves and has the slot. If the slot was lost, the writer is stopped even if the
+ * slot has come back, so that it opens the log again.
  */
 class Keeper implements ServiceReducer {
   readonly #context: KeeperLogs;
   readonly #slots: Slots;
   readonly #head: HeadTree;
-  readonly #logs: VersionReader<KeeperPartition>;
+  readonly #logs: VersionReader;
   readonly #held: HoldMonitor;
   readonly #heldOperation: Operations;
-  readonly #owners: readonly PartitionOwner[];
+  readonly #writer: LogWriter;
   readonly #operations: Operations;
   readonly #checkpoints: CheckpointWriter;
   readonly #collector: GarbageCollector;
@@ -107,10 +101,6 @@ class Keeper implements ServiceReducer {
   readonly #backups: BackupWatch;
   readonly #alerts: AlertSender | undefined;
   #moment: StepClock = { wallMs: 0, monotonicMs: 0, random: () => 0 };
-  /** True while the partitions of the owned slots are served. */
-  #serves = false;
-  /** Bit mask of the partitions whose owners run. */
-  #servedPartitions = 0n;
   #stopped = false;
 
   constructor(env: KeeperEnv) {
@@ -118,7 +108,7 @@ class Keeper implements ServiceReducer {
     const options = { ...DEFAULT_OPTIONS, ...env.options };
     const service = serviceContext(env, options, () => this.#moment);
     const { tasks, outbox } = service;
-    const slots = [...ALL_PARTITIONS.map(partitionSlot), CONFIG_SLOT, COLLECTOR_SLOT];
+    const slots = [WRITER_SLOT, COLLECTOR_SLOT];
     this.#slots = new Slots({ names, instance, service: "version-keeper", slots });
     const touch = () => this.#held.invalidate();
     const config = new ConfigReader({
@@ -128,9 +118,24 @@ class Keeper implements ServiceReducer {
       folded: touch,
       caughtUp: touch,
     });
-    const versions = new VersionLog(names, () => new KeeperPartition());
-    const checkpoints = new Checkpoints(names, (partition) => this.#owners[partition]?.wake());
-    const context = { ...service, config, versions, checkpoints };
+    const versions = new KeeperLog();
+    const checkpoints = new Checkpoints(names, () => this.#writer.wake());
+    this.#logs = new VersionReader({
+      context: service,
+      versions,
+      checkpoints,
+      from: "all",
+      on: {
+        version: (record, read) => this.#handleVersionRecord(record, read),
+        checkpoint: (isReadable) => {
+          if (!isReadable) outbox.count("ringwall_checkpoints_malformed_total");
+          touch();
+        },
+        caughtUp: touch,
+        lost: (detail, isTrimmed) => this.#handleLostVersions(detail, isTrimmed),
+      },
+    });
+    const context = { ...service, config, versions, checkpoints, reader: this.#logs };
     this.#context = context;
     const blobs = new BlobStore(names);
     const admission = new Admission(tasks, blobs);
@@ -142,43 +147,11 @@ class Keeper implements ServiceReducer {
       changed: touch,
     });
     this.#head = head;
-    this.#logs = new VersionReader({
-      context,
-      versions,
-      checkpoints,
-      from: "all",
-      on: {
-        version: (record, taken) => this.#handleVersionRecord(record, taken?.partition),
-        checkpoint: (isReadable) => {
-          if (!isReadable) outbox.count("ringwall_checkpoints_malformed_total");
-          touch();
-        },
-        caughtUp: touch,
-        lost: (detail, isTrimmed) => {
-          if (isTrimmed) {
-            outbox.log("warn", `re-reading VERSIONS: ${detail}`);
-            for (const partition of versions.partitions) partition.reset();
-          } else {
-            outbox.log("error", `VERSIONS was recreated or rolled back: ${detail}`);
-            for (const partition of versions.partitions) partition.replaced(detail);
-          }
-          for (const partition of ALL_PARTITIONS) tasks.signal(versionSignal(partition));
-        },
-      },
-    });
     const held = new HoldMonitor(context, head, () => this.#isCaughtUp);
     this.#held = held;
     this.#heldOperation = heldOperation(context, held);
-    const host = {
-      rendered: new RenderedReader(tasks),
-      stored: () => held.invalidateSoon(),
-      countServed: (partitions: bigint) => countPartitions(partitions & this.#servedPartitions),
-    };
-    this.#owners = ALL_PARTITIONS.map((partition) => new PartitionOwner(context, partition, host));
-    this.#checkpoints = new CheckpointWriter(context, held, () => ({
-      partitions: ALL_PARTITIONS.filter((partition) => this.#owners[partition]?.isRunning),
-      config: this.#slots.owned.has(CONFIG_SLOT),
-    }));
+    this.#writer = new LogWriter(context, () => held.invalidateSoon());
+    this.#checkpoints = new CheckpointWriter(context, held, () => this.#writer.isRunning);
     const content = new ContentStore(context);
     this.#collector = new GarbageCollector({
       context,
@@ -265,12 +238,12 @@ class Keeper implements ServiceReducer {
       case "stop":
         this.#stopped = true;
         this.#recovery.stop();
-        this.#serve(() => false);
+        this.#writer.stop();
         this.#alerts?.update(false);
         break;
       case "reconnected":
         this.#held.reconnected();
-        for (const owner of this.#owners) owner.reconnected();
+        this.#writer.reconnected();
         break;
       case "failed":
         if (!message.tag.startsWith(`${SLOTS_CONTEXT}/`)) {
@@ -283,29 +256,41 @@ class Keeper implements ServiceReducer {
     }
   }
 
-  #handleVersionRecord({ sequence }: StoredRecord, partition: number | undefined): void {
-    if (partition === undefined) {
-      this.#context.outbox.count("ringwall_versions_malformed_total");
-      this.#context.outbox.log("error", "a record of VERSIONS can't be read", { sequence });
-    } else {
-      this.#context.tasks.signal(versionSignal(partition));
+  #handleVersionRecord({ subject, sequence }: StoredRecord, read?: ReadVersionRecord): void {
+    const { names, outbox, tasks, versions } = this.#context;
+    if (read === undefined) {
+      outbox.count("ringwall_versions_malformed_total");
+      outbox.log("error", "a record of VERSIONS can't be read", { sequence });
+    } else if (subject === names.versions) {
+      tasks.signal(VERSION_SIGNAL);
+    } else if (read.content.case === "batch") {
+      versions.indexFormer(read.content.value, sequence);
     }
     this.#held.invalidateSoon();
   }
 
-  /** Runs after each step: updates the held verdict, the served partitions and readiness. */
+  #handleLostVersions(detail: string, isTrimmed: boolean): void {
+    const { outbox, tasks, versions } = this.#context;
+    if (isTrimmed) {
+      outbox.log("warn", `re-reading VERSIONS: ${detail}`);
+      versions.reset();
+    } else {
+      outbox.log("error", `VERSIONS was recreated or rolled back: ${detail}`);
+      versions.replaced(detail);
+    }
+    tasks.signal(VERSION_SIGNAL);
+  }
+
+  /** Runs after each step: updates the held verdict, the writer and readiness. */
   #afterUpdate(): void {
-    const { gained, lost } = this.#slots.takeChanges();
-    for (const slot of lost) this.#owners[partitionOfSlot(slot)]?.stop();
+    if (this.#slots.takeChanges().lost.includes(WRITER_SLOT)) this.#writer.stop();
     this.#head.refresh();
     this.#held.evaluate();
     this.#recovery.update();
     const caughtUp = this.#isCaughtUp;
     const serves = caughtUp && this.#held.isClear;
-    if (serves !== this.#serves || gained.length + lost.length > 0) {
-      this.#serves = serves;
-      this.#serve((partition) => serves && this.#slots.owned.has(partitionSlot(partition)));
-    }
+    if (serves && this.#slots.owned.has(WRITER_SLOT)) this.#writer.start();
+    else this.#writer.stop();
     if (caughtUp && this.#held.isKnown) {
       this.#operations.open();
       this.#heldOperation.open();
@@ -316,18 +301,6 @@ class Keeper implements ServiceReducer {
     this.#context.outbox.setReadiness(
       speaks ? (this.#held.reason ?? "") : "the version-keeper is still reading its streams",
     );
-  }
-
-  /** Starts the partitions for which `wanted` returns true and stops all others. */
-  #serve(wanted: (partition: number) => boolean): void {
-    for (const [partition, owner] of this.#owners.entries()) {
-      if (wanted(partition)) {
-        owner.start();
-      } else {
-        owner.stop();
-      }
-    }
-    this.#servedPartitions = toPartitionMask(ALL_PARTITIONS.filter(wanted));
   }
 
   /** Initializes the metrics that alerts use, so that they exist from startup. */

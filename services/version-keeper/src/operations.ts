@@ -45,7 +45,7 @@ export function keeperOperations(context: KeeperLogs, deps: OperationDeps): Oper
   const trees = new TreeReader(context, blobs, () =>
     recovery.isSuspended ? { suspended: true, problem: SUSPENDED } : { problem: timer.problem },
   );
-  const policies = new PolicyReader(context, content, deps.held.unchanged);
+  const policies = new PolicyReader(context, content);
   operations.add("audit.list", (request) => listAudit(context, request));
   operations.add("config.accept", (request, delivery) =>
     acceptState(context, deps, request, senderOf(delivery)),

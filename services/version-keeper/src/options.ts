@@ -54,7 +54,7 @@ const SIZES_AND_TIMES = ownOptions("RINGWALL_KEEPER_", {
   checkpointRecords: count(
     1000,
     POSITIVE,
-    "new stream records per partition between checkpoints (state snapshots)",
+    "new stream records between checkpoints (state snapshots)",
   ),
   checkpointMs: ms(10 * 60 * SECOND_MS, AGE, "time between checkpoints (state snapshots)"),
   checkpointLookMs: ms(

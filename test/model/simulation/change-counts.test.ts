@@ -1,8 +1,7 @@
 // Holds the cost of changes, from the operator's request to the hosts' disks. Everything runs in
 // virtual time, so the counts do not depend on the machine. `npm run bench counts` prints them.
 import { WIDE_SETS_ID } from "@ringwall/rendered";
-import { beforeAll, describe, expect, it, vi } from "vitest";
-import { FencedAppender } from "../../../services/version-keeper/src/versions/fenced-appender.ts";
+import { beforeAll, describe, expect, it } from "vitest";
 import { countChanges } from "../../support/counts/count-changes.ts";
 import { followedEstate } from "../../support/counts/followed-estate.ts";
 import { hostEstate } from "../../support/counts/host-estate.ts";
@@ -20,61 +19,57 @@ const STATUS_RECORDS = 3;
 
 const COMMIT = { BLOBS: 1, CONFIG: 1 };
 const REPORT = { REGISTRY: 1 };
+const LOGS = { RENDERED: 1, VERSIONS: 1 };
 
 /**
- * The limits of each change. It may write one batch to RENDERED and VERSIONS for each partition that
- * it changes, and one CONTENT record for each new body or set. Bytes have about 25% headroom.
+ * The limits of each change. It writes one record to RENDERED and one to VERSIONS, and one
+ * CONTENT record for each new body or set. Bytes have about 25% headroom.
  */
 const LIMITS = [
   {
     change: "peer20",
     guests: 20,
     host: { nftTransactions: 1, tablesCompiled: 0, bytes: KIB / 2 },
-    records: { ...REPORT, CONTENT: 2, RENDERED: 16, VERSIONS: 16 },
-    stored: { syncedWrites: 33, bytes: 12 * KIB },
+    records: { ...REPORT, CONTENT: 2, ...LOGS },
+    stored: { syncedWrites: 3, bytes: 12 * KIB },
   },
   {
     change: "peer1000",
     guests: 1000,
     host: { nftTransactions: 1, tablesCompiled: 0, bytes: KIB / 2 },
-    // A wide set: only the list of such sets gets a version, and one record says so for all other partitions.
-    records: { ...REPORT, CONTENT: 2, RENDERED: 2, VERSIONS: 1 },
-    stored: { syncedWrites: 4, bytes: 3 * KIB },
+    // A wide set: only the list of such sets gets a version.
+    records: { ...REPORT, CONTENT: 2, ...LOGS },
+    stored: { syncedWrites: 3, bytes: 3 * KIB },
   },
   {
     change: "move",
     guests: 81,
     // The guest switches chains, so sets get stricter before that and more permissive after it.
     host: { nftTransactions: 3, tablesCompiled: 1, bytes: KIB },
-    records: { ...REPORT, CONTENT: 6, RENDERED: 44, VERSIONS: 44 },
-    stored: { syncedWrites: 89, bytes: 30 * KIB },
+    records: { ...REPORT, CONTENT: 6, ...LOGS },
+    stored: { syncedWrites: 3, bytes: 30 * KIB },
   },
   {
     change: "all",
     guests: 1000,
     host: { nftTransactions: 1, tablesCompiled: 1, bytes: 30 * KIB },
-    records: { ...COMMIT, CONTENT: 50, RENDERED: 64, VERSIONS: 64 },
-    stored: { syncedWrites: 130, bytes: 180 * KIB },
+    records: { ...COMMIT, CONTENT: 50, ...LOGS },
+    stored: { syncedWrites: 4, bytes: 180 * KIB },
   },
   {
     change: "added",
     guests: 1000,
     // Every guest gets new chains: they are declared, switched to, and the old ones are deleted.
     host: { nftTransactions: 3, tablesCompiled: 1, bytes: 34 * KIB },
-    records: { ...COMMIT, CONTENT: 51, RENDERED: 64, VERSIONS: 64 },
-    stored: { syncedWrites: 130, bytes: 180 * KIB },
+    records: { ...COMMIT, CONTENT: 51, ...LOGS },
+    stored: { syncedWrites: 4, bytes: 180 * KIB },
   },
 ];
 
 let tallies: ReadonlyMap<string, Tally>;
-/** The `groupSize` of each append to VERSIONS. */
-let groupSizes: readonly (number | undefined)[];
 
 beforeAll(async () => {
-  const store = vi.spyOn(FencedAppender.prototype, "store");
   tallies = await countChanges(peerEstate(100 * HOSTS), simulateFleet);
-  groupSizes = store.mock.calls.map(([{ groupSize }]) => groupSize);
-  store.mockRestore();
 }, 600_000);
 
 function tallyOf(change: string): Tally {
@@ -103,7 +98,7 @@ describe.each(LIMITS)("the change $change", ({ change, guests, host, records, st
     expect(tallyOf(change).highest((counts) => counts.nftTransactions)).toBe(host.nftTransactions);
   });
 
-  it("stores one batch for each changed partition, and each new object once", () => {
+  it("stores one batch, and each new object once", () => {
     const tally = tallyOf(change);
     const status = tally.streams.get("STATUS");
     expect(recordsOf(tally)).toEqual(records);
@@ -113,16 +108,11 @@ describe.each(LIMITS)("the change $change", ({ change, guests, host, records, st
   });
 });
 
-it("a commit that changes no policy reaches no host, and adds one record to RENDERED", () => {
+it("a commit that changes no policy reaches no host, and adds one record to each log", () => {
   const tally = tallyOf("noop");
   expect([...tally.hosts]).toEqual([]);
-  expect(recordsOf(tally)).toEqual({ ...COMMIT, RENDERED: 1 });
-  expect(tally.total("syncedWrites")).toBe(3);
-});
-
-it("announces each change's records in VERSIONS as one group, for a server to sync together", () => {
-  const expected = LIMITS.flatMap(({ records }) => Array(records.VERSIONS).fill(records.VERSIONS));
-  expect(groupSizes.slice(-expected.length)).toEqual(expected);
+  expect(recordsOf(tally)).toEqual({ ...COMMIT, ...LOGS });
+  expect(tally.total("syncedWrites")).toBe(4);
 });
 
 describe.each([

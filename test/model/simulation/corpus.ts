@@ -120,7 +120,7 @@ const WITH_GUESTS: readonly Omit<CorpusEntry, "partitions">[] = [
 /**
  * Returns the corpus in run order: regression seeds, seeds with 64 partitions, a range of
  * single-server seeds, a range of cluster seeds, a range with ordered rules, seeds with guests, a
- * range with expired removal markers, ranges in which forgotten workloads return, a range with
+ * range with expired removal markers, a range in which forgotten workloads return, a range with
  * clock steps, and seeds with wide sets.
  */
 export function corpus(): readonly CorpusEntry[] {
@@ -159,14 +159,12 @@ export function corpus(): readonly CorpusEntry[] {
       partitions: 4,
       singleServer: false,
     })),
-    ...[1, 4, 64].flatMap((partitions) =>
-      Array.from({ length: 4 }, (_, index) => ({
-        seed: FIRST_RETURN_SEED + 10 + index,
-        steps: 150,
-        partitions,
-        singleServer: false,
-      })),
-    ),
+    ...Array.from({ length: 12 }, (_, index) => ({
+      seed: FIRST_RETURN_SEED + 10 + index,
+      steps: 150,
+      partitions: 4,
+      singleServer: false,
+    })),
     ...Array.from({ length: 8 }, (_, index) => ({
       seed: FIRST_CLOCK_SEED + index,
       steps: 150,

@@ -2,7 +2,13 @@
 import { simulateHosts } from "./host/simulated-host.ts";
 import { HELP, readOptions } from "./options.ts";
 import { patchSources } from "./patch-sources.ts";
-import { partitionsPatch, READ_ONCE, SHORT_MARKERS, shortTombstones } from "./patches.ts";
+import {
+  partitionsPatch,
+  READ_ONCE,
+  SHORT_MARKERS,
+  SHORT_TOMBSTONES,
+  SMALL_RECORDS,
+} from "./patches.ts";
 import { FIRST_RETURN_SEED } from "./schedule/returns.ts";
 
 if (process.argv.includes("--help")) {
@@ -16,9 +22,10 @@ if (process.argv.includes("--help")) {
     // Sources are patched at load time, so product code must not be imported before this call.
     patchSources([
       partitionsPatch(options.partitions),
+      SMALL_RECORDS,
       READ_ONCE,
       SHORT_MARKERS,
-      ...(options.seed >= FIRST_RETURN_SEED ? shortTombstones(options.partitions) : []),
+      ...(options.seed >= FIRST_RETURN_SEED ? SHORT_TOMBSTONES : []),
       ...(options.mutation?.patches ?? []),
     ]);
     simulateHosts();

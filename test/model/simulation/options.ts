@@ -35,7 +35,7 @@ export const HELP = `Simulates a whole control plane under faults and checks its
                     from 2140000000 on, with steps of the server's clock instead of those two
   --seeds K         how many seeds; default 1
   --steps N         steps of the schedule: an operation or a fault, then some time; default 500
-  --partitions P    partitions of the control plane; default 4, outside it is 64
+  --partitions P    partitions of REGISTRY; default 4, outside it is 64
   --single-server   leaves out the faults of a NATS cluster
   --workers W       processes; default 1
   --keep STEPS      only these actions happen, such as 3,17,20-25: a shrunk schedule

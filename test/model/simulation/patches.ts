@@ -3,7 +3,7 @@ import { MARKER_LIFE_MS } from "./schedule/markers.ts";
 
 /**
  * Overrides the partition count. Fewer partitions exercise the same code with a fraction of the
- * messages that 64 slots per service need.
+ * messages that the 64 slots of a registrar need.
  */
 export function partitionsPatch(partitions: number): SourcePatch {
   return {
@@ -20,21 +20,24 @@ export const SHORT_MARKERS: SourcePatch = {
   replace: `export const MARKER_TTL_MS = ${MARKER_LIFE_MS};`,
 };
 
-/**
- * Makes readers forget removed workloads within a run. With many partitions, few workloads share
- * one, so no later record would push a tombstone out.
- */
-export function shortTombstones(partitions: number): SourcePatch[] {
-  const file = "packages/runtime/streams/src/versions/head-table.ts";
-  return [
-    { file, find: "TOMBSTONE_TTL_MS = 7 * 24 * 3_600_000;", replace: "TOMBSTONE_TTL_MS = 10_000;" },
-    {
-      file,
-      find: "MAX_TOMBSTONES = 1_000;",
-      replace: `MAX_TOMBSTONES = ${partitions > 4 ? 0 : 1};`,
-    },
-  ];
-}
+const HEAD_TABLE = "packages/runtime/streams/src/versions/head-table.ts";
+
+/** Makes readers forget removed workloads within a run. */
+export const SHORT_TOMBSTONES: readonly SourcePatch[] = [
+  {
+    file: HEAD_TABLE,
+    find: "TOMBSTONE_TTL_MS = 7 * 24 * 3_600_000;",
+    replace: "TOMBSTONE_TTL_MS = 10_000;",
+  },
+  { file: HEAD_TABLE, find: "MAX_TOMBSTONES = 64_000;", replace: "MAX_TOMBSTONES = 1;" },
+];
+
+/** Splits batches, epochs and checkpoints after four entries, as a large fleet's are split. */
+export const SMALL_RECORDS: SourcePatch = {
+  file: "packages/runtime/streams/src/versions/version-records.ts",
+  find: "const ENTRY_BYTES = 120;",
+  replace: "const ENTRY_BYTES = 120_000;",
+};
 
 /**
  * Caches parsed documents by layer, path and text, across all services and seeds in the process.

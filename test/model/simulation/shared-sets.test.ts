@@ -1,5 +1,5 @@
-// A host's guests lie in many partitions, which different renderers serve, so each change of a set
-// that the guests share reaches the gateway in pieces. The host must not load a copy for each piece.
+// A change of a set that a host's guests share changes many bodies. The host must not load a copy of the
+// set for each of them.
 import { restoreGuests } from "@ringwall/agent";
 import { createAgentActor } from "@ringwall/agent/testing";
 import { AGENT_KEY, SimBus } from "@ringwall/testkit";

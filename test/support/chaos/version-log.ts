@@ -10,11 +10,6 @@ interface Head {
   readonly digest: string;
 }
 
-interface Partition {
-  epoch: bigint;
-  readonly heads: Map<string, Head>;
-}
-
 /**
  * Reads VERSIONS directly and remembers each version's body, even across wipes and restores.
  * Detects versions that are skipped, go back or name two bodies.
@@ -22,7 +17,8 @@ interface Partition {
 export class VersionLog {
   readonly wrong: string[] = [];
   readonly #bodies = new Map<string, string>();
-  readonly #partitions = new Map<string, Partition>();
+  readonly #heads = new Map<string, Head>();
+  #epoch = 0n;
   #next = 1;
 
   /** Reads the records added since the last call. */
@@ -34,7 +30,7 @@ export class VersionLog {
       const batch = await bus.jsm.direct.getBatch(stream, { seq: this.#next, batch: BATCH });
       const before = this.#next;
       for await (const message of batch) {
-        this.#take(message.subject, message.data);
+        this.#take(message.data);
         this.#next = message.seq + 1;
       }
       if (this.#next === before) throw new Error(`VERSIONS can't be read from ${before} on`);
@@ -44,7 +40,8 @@ export class VersionLog {
   /** Rewinds after the stream was wiped or restored. Bodies read so far stay known. */
   replaced(): void {
     this.#next = 1;
-    this.#partitions.clear();
+    this.#heads.clear();
+    this.#epoch = 0n;
   }
 
   /** Describes the installed versions that do not match the log. */
@@ -57,41 +54,39 @@ export class VersionLog {
     });
   }
 
-  #take(subject: string, bytes: Uint8Array): void {
-    const partition = this.#partitions.get(subject) ?? { epoch: 0n, heads: new Map() };
-    this.#partitions.set(subject, partition);
+  #take(bytes: Uint8Array): void {
     const { record } = fromBinary(VersionRecordSchema, bytes);
     if (record.case === "epochBegin") {
       const { epoch, heads } = record.value;
-      if (epoch < partition.epoch) this.wrong.push(`${subject}: epoch ${epoch} goes back`);
-      if (epoch > partition.epoch) partition.heads.clear();
-      partition.epoch = epoch;
+      if (epoch < this.#epoch) this.wrong.push(`epoch ${epoch} goes back`);
+      if (epoch > this.#epoch) this.#heads.clear();
+      this.#epoch = epoch;
       for (const { workload, version, digest } of heads) {
-        this.#name(partition, workload, { version, digest: hex(digest) });
+        this.#name(workload, { version, digest: hex(digest) });
       }
-    } else if (record.case === "batch" && record.value.epoch === partition.epoch) {
-      this.#advance(partition, record.value);
+    } else if (record.case === "batch" && record.value.epoch === this.#epoch) {
+      this.#advance(record.value);
     }
   }
 
-  #advance(partition: Partition, { steps }: VersionBatch): void {
+  #advance({ steps }: VersionBatch): void {
     for (const step of steps) {
       const [from, to] = [hex(step.fromDigest), hex(step.toDigest)];
       for (const { workload, fromVersion, toVersion } of step.advances) {
-        const head = partition.heads.get(workload);
+        const head = this.#heads.get(workload);
         const follows =
           head === undefined || (head.version === fromVersion && head.digest === from);
         if (!follows || toVersion <= fromVersion) {
           this.wrong.push(`${workload} ${toVersion} does not follow ${head?.version ?? 0n}`);
         }
-        this.#name(partition, workload, { version: toVersion, digest: to });
+        this.#name(workload, { version: toVersion, digest: to });
       }
     }
   }
 
-  #name(partition: Partition, workload: string, head: Head): void {
-    partition.heads.set(workload, head);
-    const key = `${workload} ${partition.epoch} ${head.version}`;
+  #name(workload: string, head: Head): void {
+    this.#heads.set(workload, head);
+    const key = `${workload} ${this.#epoch} ${head.version}`;
     const known = this.#bodies.get(key);
     if (known !== undefined && known !== head.digest) this.wrong.push(`${key} has two bodies`);
     this.#bodies.set(key, head.digest);

@@ -37,7 +37,7 @@ export function simulateFleet(directory: string, estate: CountedEstate): Promise
 
 /**
  * The production reducers on a simulated bus. Virtual time stands still while an agent works, so the
- * counts do not depend on the machine. The bus has no group commit: each record is one write.
+ * counts do not depend on the machine.
  */
 export class SimulatedFleet implements CountedFleet {
   readonly hosts: CountingHosts;

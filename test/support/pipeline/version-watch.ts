@@ -1,12 +1,11 @@
 import { fromBinary } from "@bufbuild/protobuf";
 import type { Bus } from "@ringwall/bus";
-import { PARTITIONS } from "@ringwall/streams";
 import { VersionRecordSchema } from "@ringwall/wire";
 
 /** Follows the records of VERSIONS as they are stored. */
 export interface VersionWatch {
   /**
-   * Waits until every partition has a record whose inputs reach `configSequence`. Returns the
+   * Waits until a complete batch has inputs that reach `configSequence`. Returns the
    * number of workloads that advanced since the previous call.
    */
   reached(configSequence: bigint): Promise<number>;
@@ -14,16 +13,16 @@ export interface VersionWatch {
 
 /** Begins to follow VERSIONS. */
 export async function watchVersions(bus: Bus): Promise<VersionWatch> {
-  const sequences = new Map<string, bigint>();
+  let reached = 0n;
   let advanced = 0;
   let changed: () => void = () => undefined;
   // Use a consumer: a plain subscription would receive records before they are stored.
   const inbox = `${bus.inboxPrefix}.versions`;
   bus.nc.subscribe(inbox, {
-    callback: (_, { subject, data }) => {
+    callback: (_, { data }) => {
       const { record } = fromBinary(VersionRecordSchema, data);
       if (record.case === "batch") {
-        sequences.set(subject, record.value.inputs?.configSequence ?? 0n);
+        if (!record.value.more) reached = record.value.inputs?.configSequence ?? 0n;
         for (const { advances } of record.value.steps) advanced += advances.length;
         changed();
       }
@@ -31,11 +30,9 @@ export async function watchVersions(bus: Bus): Promise<VersionWatch> {
   });
   const consumer = { deliver_subject: inbox, deliver_policy: "new", ack_policy: "none" } as const;
   await bus.jsm.consumers.add(bus.names.stream("VERSIONS"), { ...consumer, mem_storage: true });
-  const isReached = (wanted: bigint) =>
-    sequences.size === PARTITIONS && [...sequences.values()].every((each) => each >= wanted);
   return {
     async reached(wanted) {
-      while (!isReached(wanted)) {
+      while (reached < wanted) {
         await new Promise<void>((resolve) => {
           changed = resolve;
         });

@@ -57,14 +57,13 @@ function hop(name: string, attributes: Readonly<Record<string, unknown>> = {}): 
 /** Returns the spans of db-1's change, from the CLI to the agent. */
 function path(): Record<string, ReceivedSpan> {
   const push = hop("push", { "ringwall.workload": "db-1" });
-  const partition = push.attributes["ringwall.partition"];
   return {
     command: hop("ringwall apply"),
     commit: hop("commit"),
     render: hop("render"),
-    emit: hop("emit", { "ringwall.partition": partition }),
-    version: hop("version", { "ringwall.partition": partition }),
-    deliver: hop("deliver", { "ringwall.partition": partition }),
+    emit: hop("emit"),
+    version: hop("version"),
+    deliver: hop("deliver"),
     push,
     apply: hop("agent.apply", { "ringwall.workload": "db-1" }),
   };
@@ -129,14 +128,6 @@ describe("the trace of one apply", () => {
     expect(Math.abs(sum - whole)).toBeLessThanOrEqual(whole * 0.1);
   });
 
-  it("has an emit span only for the partition of the changed workload", () => {
-    const { traceId } = hop("commit");
-    const emitted = all.filter((span) => span.traceId === traceId && span.name === "emit");
-    expect(emitted.map((span) => span.attributes["ringwall.partition"])).toEqual([
-      path().push?.attributes["ringwall.partition"],
-    ]);
-  });
-
   it("has a counterpart from the CLI to the agent for a registration", () => {
     const root = all.findLast(({ name }) => name === "ringwall workload admit");
     const own = all.filter(({ traceId }) => traceId === root?.traceId);
@@ -144,17 +135,12 @@ describe("the trace of one apply", () => {
     const ofDb = (name: string) =>
       own.find((span) => span.name === name && span.attributes["ringwall.workload"] === "db-1");
     const push = ofDb("push");
-    const inPartition = (name: string) =>
-      own.find(
-        ({ name: hop, attributes }) =>
-          hop === name &&
-          attributes["ringwall.partition"] === push?.attributes["ringwall.partition"],
-      );
     const path = [
       ofDb("agent.apply"),
       push,
-      ...["deliver", "version", "emit"].map(inPartition),
-      ...["render", "register"].map((name) => own.find((span) => span.name === name)),
+      ...["deliver", "version", "emit", "render", "register"].map((name) =>
+        own.find((span) => span.name === name),
+      ),
     ];
     expect(path.map((span) => span?.parentId)).toEqual(
       [...path.slice(1), root].map((span) => span?.spanId),

@@ -1,5 +1,4 @@
 export { clockText, count, isoTime, sanitizeControlCharacters, timeText } from "@ringwall/basics";
-export { PARTITIONS } from "@ringwall/streams";
 export { parseDuration } from "@ringwall/text-formats/duration";
 export * from "./analysis-terms.ts";
 export { ByteOperator } from "./byte-operator.ts";

@@ -80,11 +80,6 @@ export interface AppendEffect {
    * does not accept a batch of that size.
    */
   readonly before?: readonly BatchedRecord[];
-  /**
-   * How many fenced appends to this stream are expected for the same change, including this one. A
-   * driver may wait briefly for the others, to store them with one sync.
-   */
-  readonly groupSize?: number;
 }
 
 /** A record that is stored as part of an atomic batch. */

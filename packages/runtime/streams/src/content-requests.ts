@@ -14,7 +14,7 @@ export function requestContent({ names, outbox }: LogContext, digests: readonly 
   return Math.ceil(digests.length / DIGESTS_PER_MESSAGE);
 }
 
-/** Asks the renderers to report which partitions a revision of REGISTRY has left unchanged. */
+/** Asks the renderers for a batch from a revision of REGISTRY, even if that changes no policy. */
 export function requestRegistryReport(
   { names, outbox }: LogContext,
   registryRevision: bigint,

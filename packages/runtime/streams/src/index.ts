@@ -36,7 +36,6 @@ export {
 export { ALL_PARTITIONS, type Names, names } from "./names.ts";
 export { CONTENT_REUSE_MS, PART_BYTES, partCount, readObject, splitObject } from "./objects.ts";
 export { OwnersNotice } from "./owners-notice.ts";
-export { countPartitions, fromPartitionMask, toPartitionMask } from "./partition.ts";
 export * from "./records.ts";
 export { ClusterRecords } from "./registry/cluster-records.ts";
 export { RegistryFollower } from "./registry/registry-follower.ts";
@@ -56,7 +55,6 @@ export {
 } from "./registry/takeover-history.ts";
 export { BatchAssembler, type CompleteBatch } from "./rendered/batch-assembler.ts";
 export { type BatchContent, encodeBatch } from "./rendered/render-batches.ts";
-export { UnchangedLog } from "./rendered/unchanged.ts";
 export { encodeTickets, inputsOnPage, MarkedTickets } from "./status/guest-mark.ts";
 export { parseStatusKey } from "./status/status-key.ts";
 export {
@@ -73,14 +71,14 @@ export { encodeCheckpointParts } from "./versions/checkpoint-parts.ts";
 export {
   Checkpoints,
   type CompleteCheckpoint,
-  type PartitionSnapshot,
+  type LogSnapshot,
 } from "./versions/checkpoints.ts";
 export { CLAIM_LIMIT, predatesAcceptance } from "./versions/claim-limit.ts";
 export { encodeConfigCheckpoint } from "./versions/config-checkpoint.ts";
+export type { FormerPartitions } from "./versions/former-partitions.ts";
 export { type LoggedHead, MAX_TOMBSTONES, TOMBSTONE_TTL_MS } from "./versions/head-table.ts";
-export { PartitionLog, type RecordPosition, type VersionChange } from "./versions/partition-log.ts";
-export { type AppliedVersionRecord, VersionLog } from "./versions/version-log.ts";
-export { VersionReader } from "./versions/version-reader.ts";
+export { type RecordPosition, type VersionChange, VersionLog } from "./versions/version-log.ts";
+export { type ReadVersionRecord, VersionReader } from "./versions/version-reader.ts";
 export {
   type Advance,
   type Advances,
@@ -88,5 +86,6 @@ export {
   buildEpochRecords,
   encodeHead,
   encodeVersionRecord,
+  type HeadEntry,
   type HeadState,
 } from "./versions/version-records.ts";

@@ -15,10 +15,7 @@ export function isBelow(inputs: Inputs | undefined, other: Inputs | undefined): 
   );
 }
 
-/**
- * True if both are equal or both undefined. Hand-written for speed: it runs for every partition on
- * each commit.
- */
+/** True if both are equal or both undefined. */
 export function sameInputs(one: Inputs | undefined, other: Inputs | undefined): boolean {
   if (one === other || one === undefined || other === undefined) return one === other;
   return (

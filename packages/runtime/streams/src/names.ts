@@ -1,8 +1,11 @@
 import { DEFAULT_PREFIX, subjects } from "@ringwall/wire";
 import { PARTITIONS } from "@ringwall/wire/node";
 
-/** The partition numbers, 0 to 63. */
+/** The numbers of the partitions of REGISTRY and FLOWS, 0 to 63. */
 export const ALL_PARTITIONS: readonly number[] = [...new Array(PARTITIONS).keys()];
+
+/** The token that names the one log in the subjects of RENDERED, VERSIONS and CHECKPOINTS. */
+export const LOG = "log";
 
 const BUCKETS = new Set(["REGISTRY", "TOKENS", "OWNERS", "STATUS"]);
 
@@ -48,13 +51,15 @@ export function names(prefix: string = DEFAULT_PREFIX) {
     /** Subject of a join token, by its public key. */
     token: (key: string) => `${bucket("TOKENS")}.${key}`,
     tokensAll: `${bucket("TOKENS")}.>`,
-    rendered: (partition: number) => `${prefix}.rendered.${partition}`,
-    /** Subject of the record that lists the partitions a commit did not change. */
-    renderedUnchanged: `${prefix}.rendered.unchanged`,
+    rendered: `${prefix}.rendered.${LOG}`,
+    /** Filter that also covers the logs of partitions, which a store from before 0.9.0 has. */
+    renderedAll: `${prefix}.rendered.*`,
     content: (digestHex: string, index: number) => `${prefix}.content.${digestHex}.${index}`,
-    version: (partition: number) => `${prefix}.version.${partition}`,
-    checkpoint: (kind: "config" | "version", partition: number, slot: "a" | "b", index: number) =>
-      `${prefix}.checkpoint.${kind}.${partition}.${slot}.${index}`,
+    versions: `${prefix}.version.${LOG}`,
+    /** Like `renderedAll`. */
+    versionsAll: `${prefix}.version.*`,
+    checkpoint: (kind: "config" | "version", slot: "a" | "b", index: number) =>
+      `${prefix}.checkpoint.${kind}.${kind === "config" ? 0 : LOG}.${slot}.${index}`,
     audit: `${prefix}.audit`,
     /** Subject of a workload's flows on one day since the Unix epoch. `runS` starts a guest's run. */
     flow: (partition: number, workload: string, day: number, runS = 0) =>
@@ -69,9 +74,6 @@ export function names(prefix: string = DEFAULT_PREFIX) {
     routeProblems: `${bucket("OWNERS")}.route-problems`,
     /** Subject of the OWNERS key that a registrar refreshes while it follows a cluster's pods. */
     clusterWatch: `${bucket("OWNERS")}.cluster-watch`,
-    /** Subject of the OWNERS key under which a partition's renderer says how far it has rendered. */
-    renderProgress: (partition: number) => `${bucket("OWNERS")}.render-progress.${partition}`,
-    renderProgressAll: `${bucket("OWNERS")}.render-progress.*`,
     /** Subject of the OWNERS key under which a flow-keeper lists the fleet's public prefixes. */
     fleetNetworks: `${bucket("OWNERS")}.fleet-networks`,
     /** Subject of the OWNERS key under which a version-keeper lists quarantines and recent releases. */

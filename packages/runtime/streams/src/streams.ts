@@ -35,8 +35,8 @@ export const RESTORE_METADATA = {
   unfinished: "ringwall.restoring",
 } as const;
 
-/** Number of batches that RENDERED retains for each partition. */
-const RENDERED_PER_PARTITION = 10_000;
+/** Number of records that RENDERED retains at most. */
+const RENDERED_RECORDS = 10_000;
 
 /**
  * AUDIT retains one year or 1 GiB. The size is limited by record count and record size, because
@@ -131,10 +131,9 @@ export function streamSettings(
       allow_atomic: true,
     }),
     bucket("TOKENS", { description: "Join tokens by their public keys" }),
-    stream("RENDERED", [`${prefix}.rendered.*`], {
-      description: "What each debounce window changed, by partition",
-      max_msgs_per_subject: RENDERED_PER_PARTITION,
-      allow_atomic: true,
+    stream("RENDERED", [names.renderedAll], {
+      description: "What each render changed",
+      max_msgs_per_subject: RENDERED_RECORDS,
       discard: "old",
     }),
     stream("CONTENT", [`${prefix}.content.*.*`], {
@@ -145,10 +144,7 @@ export function streamSettings(
       // The server supports this mode only without replication.
       ...(replicas === 1 ? { persist_mode: "async" } : {}),
     }),
-    stream("VERSIONS", [`${prefix}.version.*`], {
-      description: "Version steps of workloads, by partition",
-      allow_atomic: true,
-    }),
+    stream("VERSIONS", [names.versionsAll], { description: "Version steps of workloads" }),
     stream("CHECKPOINTS", [`${prefix}.checkpoint.>`], {
       description: "Folds of the logs, a and b in turn",
       max_msgs_per_subject: 1,

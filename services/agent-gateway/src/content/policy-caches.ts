@@ -1,3 +1,4 @@
+import { pauseUntilTick, type Task, yieldToMailbox } from "@ringwall/actor";
 import type { GatewayContext } from "../context.ts";
 import type { Logs } from "../logs/logs.ts";
 import { BodyCache } from "./body-cache.ts";
@@ -12,8 +13,9 @@ import { SetChangeCache } from "./set-change-cache.ts";
 const ROTATION_HEARTBEATS = 3;
 const MIN_ROTATION_MS = 30_000;
 
-/** Interval at which the cached modes are refreshed, for one partition's heads at a time. */
+/** Interval at which the cached modes are checked. */
 const MODES_MS = 1000;
+const HEADS_PER_STEP = 5000;
 
 /** A pass over all heads, which evicts the modes of other bodies, starts after this many new modes. */
 const MODES_PER_PASS = 10_000;
@@ -62,14 +64,20 @@ export class PolicyCaches {
       this.objects.rotate();
     });
     tasks.every(CLEANUP_INTERVAL_MS, () => this.bodies.abandonUnneeded(this.#events.isAwaited));
-    let next = 0;
-    tasks.every(MODES_MS, () => {
-      if (next === 0 && this.bodies.newModes < MODES_PER_PASS) return;
-      if (next === 0) this.bodies.rotateModes();
-      for (const { digest } of this.#logs.partition(next).heads.values()) {
+    tasks.start(this.#evictModes());
+  }
+
+  *#evictModes(): Task<never> {
+    for (;;) {
+      yield* pauseUntilTick(MODES_MS);
+      if (this.bodies.newModes < MODES_PER_PASS) continue;
+      this.bodies.rotateModes();
+      let looked = 0;
+      for (const { digest } of this.#logs.versions.heads.values()) {
         this.bodies.modeOf(digest);
+        looked += 1;
+        if (looked % HEADS_PER_STEP === 0) yield* yieldToMailbox();
       }
-      next = (next + 1) % this.#logs.partitions.length;
-    });
+    }
   }
 }

@@ -3,7 +3,6 @@ import {
   type AgentLink,
   type LoggedHead,
   MarkedTickets,
-  partitionOf,
   type StatusRow,
   type StatusView,
 } from "@ringwall/streams";
@@ -94,7 +93,7 @@ export class GuestMarkReader {
   /** Returns the state and the acknowledged version that a row stands for. A guest needs its head to be SYNCED. */
   resolve(workload: string, row: StatusRow): Pick<StatusRow, "state" | "ackedVersion"> {
     if (row.host === "" || (row.ticket === 0 && row.state !== AgentState.SYNCED)) return row;
-    const { epoch, heads, blocked } = this.#logs.partition(partitionOf(workload));
+    const { epoch, heads, blocked } = this.#logs.versions;
     const ackedVersion = this.#progressOf(workload, row)?.version ?? row.ackedVersion;
     const hasHead = ackedVersion >= (heads.get(workload)?.version ?? 0);
     const isSynced = hasHead && (row.ticket === 0 || (epoch === row.epoch && blocked === ""));
@@ -171,7 +170,7 @@ export class GuestMarkReader {
 
   /** `digest` is that of the row's version, or empty if the guest may have had others since. */
   #takeHead(workload: string, row: StatusRow, digest: string): void {
-    const { epoch, heads, blocked } = this.#logs.partition(partitionOf(workload));
+    const { epoch, heads, blocked } = this.#logs.versions;
     const head = heads.get(workload);
     if (this.#phase === "suspended" || epoch !== row.epoch || blocked !== "" || !head?.digest)
       return;

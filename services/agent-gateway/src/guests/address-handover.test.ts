@@ -1,6 +1,6 @@
 import { create, type MessageInitShape } from "@bufbuild/protobuf";
 import { canonical, SCHEMA_LEVEL, withQuarantineRole } from "@ringwall/rendered";
-import { HEADER, partitionOf, UnchangedLog } from "@ringwall/streams";
+import { HEADER } from "@ringwall/streams";
 import {
   AckStatus,
   AgentState,
@@ -15,7 +15,6 @@ import {
 import { describe, expect, it } from "vitest";
 import { GIVEN_UP_PER_GUEST } from "../limits.ts";
 import { GuestScene, HOST } from "../testing/guest-scene.ts";
-import { inputsAt } from "../testing/records.ts";
 
 const [JOB, DB, NEW, VM] = ["shop_job_node-1", "shop_db_node-1", "shop_new_node-1", "vm"];
 const [X, Y, Z] = ["10.8.0.4", "10.8.0.5", "10.8.0.6"];
@@ -40,7 +39,7 @@ class Shop extends GuestScene {
 
   static connected(): Shop {
     const shop = new Shop();
-    shop.confirm(HOST, JOB, DB, VM);
+    shop.renderNothing();
     shop.connect();
     shop.settle();
     return shop;
@@ -59,11 +58,6 @@ class Shop extends GuestScene {
     });
   }
 
-  /** Renders the partitions of these workloads, and changes no policy. */
-  confirm(...workloads: string[]): void {
-    for (const workload of workloads) this.renderWithout(workload);
-  }
-
   /** Returns the addresses that the host was last told a guest has. */
   told(guest = JOB): string[] | undefined {
     const heads = this.pushes().flatMap((push) => push.heads);
@@ -71,12 +65,8 @@ class Shop extends GuestScene {
   }
 }
 
-it("the workloads of these tests lie in different partitions", () => {
-  expect(new Set([HOST, JOB, DB, NEW, VM].map(partitionOf)).size).toBe(5);
-});
-
 describe("an address that a container guest gives up", () => {
-  it("stays with it until every partition is rendered and the peer has its policy", () => {
+  it("stays with it until the peer is rendered and has its policy", () => {
     const shop = Shop.connected();
     shop.place(JOB, "");
     shop.settle();
@@ -86,7 +76,7 @@ describe("an address that a container guest gives up", () => {
       state: AgentState.PENDING,
       detail: expect.stringContaining("given up"),
     });
-    shop.confirm(HOST, JOB, VM);
+    shop.renderNothing({ waiting: [DB] });
     expect(shop.told()).toEqual([X]);
     shop.render(allowing(), [DB]);
     expect(shop.told()).toEqual([X]);
@@ -100,7 +90,6 @@ describe("an address that a container guest gives up", () => {
     const shop = Shop.connected();
     shop.place(JOB, "");
     shop.render(allowing(Z), [HOST]);
-    shop.confirm(JOB, DB, VM);
     expect(shop.told()).toEqual([X]);
     shop.bench.ack(shop.bench.push(HOST));
     expect(shop.told()).toEqual([]);
@@ -109,7 +98,7 @@ describe("an address that a container guest gives up", () => {
   it("stays while a peer refuses the policy without it", () => {
     const shop = Shop.connected();
     shop.place(JOB, "");
-    shop.confirm(HOST, JOB, VM);
+    shop.renderNothing({ waiting: [DB] });
     shop.render(allowing(), [DB]);
     const exceptions = [{ workload: DB, ack: { status: AckStatus.REFUSED } }];
     shop.ack({ exceptions });
@@ -119,12 +108,9 @@ describe("an address that a container guest gives up", () => {
 
   it("leaves at once when the renderer says that no policy has changed", () => {
     const shop = Shop.connected();
-    const batch = inputsAt(1, shop.revision);
     shop.place(JOB, "");
     expect(shop.told()).toEqual([X]);
-    const batches = new Map([HOST, JOB, DB, VM].map((each) => [partitionOf(each), batch]));
-    const payload = new UnchangedLog().encodeRecord(inputsAt(1, shop.revision), batches);
-    shop.bench.record("RENDERED", { subject: shop.bench.names.renderedUnchanged, payload });
+    shop.renderNothing();
     expect(shop.told()).toEqual([]);
   });
 
@@ -133,7 +119,7 @@ describe("an address that a container guest gives up", () => {
     shop.place(JOB, Y);
     expect(shop.told()).toEqual([X, Y]);
     shop.ack();
-    shop.render(allowing(Z), [JOB]);
+    shop.render(allowing(Z), [JOB], shop.revision, { waiting: [DB] });
     shop.ack();
     expect(shop.bench.status(JOB).ackedVersion).toBe(2n);
     expect(shop.told()).toEqual([X, Y]);
@@ -143,7 +129,7 @@ describe("an address that a container guest gives up", () => {
     const shop = Shop.connected();
     shop.place(JOB, Y);
     shop.ack();
-    shop.confirm(HOST, JOB, VM);
+    shop.renderNothing({ waiting: [DB] });
     shop.render(allowing(Y), [DB]);
     shop.place(JOB, Z);
     shop.render(allowing(Z), [DB]);
@@ -155,7 +141,6 @@ describe("an address that a container guest gives up", () => {
     const shop = Shop.connected();
     const gone = () => shop.pushes().flatMap((push) => push.gone);
     shop.deregister(JOB);
-    shop.confirm(HOST, VM);
     shop.render(allowing(), [DB]);
     expect(gone()).toEqual([]);
     shop.ack();
@@ -170,7 +155,7 @@ describe("an address that a container guest gives up", () => {
     }));
     shop.connect({ claims });
     shop.settle();
-    shop.confirm(HOST, JOB, VM);
+    shop.renderNothing({ waiting: [DB] });
     shop.settle();
     expect([shop.told(), shop.told(VM)]).toEqual([undefined, ["10.9.0.2"]]);
     shop.render(allowing(), [DB]);
@@ -190,7 +175,7 @@ describe("an address that a container guest gives up", () => {
     shop.settle();
     expect(shop.told()).toHaveLength(GIVEN_UP_PER_GUEST + 1);
     expect(shop.told()).toContain(X);
-    shop.confirm(HOST, JOB, DB, VM);
+    shop.renderNothing();
     shop.settle();
     expect(shop.told()).toEqual(["10.7.1.9"]);
   });
@@ -226,11 +211,22 @@ describe("an address that a peer's policy gains", () => {
     const shop = Shop.connected();
     shop.clear();
     shop.place(NEW, Y);
-    shop.render(allowing(X, Y), [DB]);
+    shop.render(allowing(X, Y), [DB], shop.revision, { waiting: [NEW] });
     shop.bench.wait(20_000);
     expect(shop.pushes()).toEqual([]);
     shop.render(allowing(), [NEW]);
     expect(shop.push().heads.map(({ workload }) => workload)).toEqual([DB, NEW]);
+  });
+
+  it("is not allowed while the guest that has gained it waits for its version", () => {
+    const shop = Shop.connected();
+    shop.renderNothing({ waiting: [JOB] });
+    shop.clear();
+    shop.place(JOB, `${X},${Y}`);
+    shop.render(allowing(X, Y), [DB]);
+    expect(shop.pushes()).toEqual([]);
+    shop.renderNothing({ accepted: [JOB] });
+    expect([shop.pushes().length, shop.told(), shop.told(DB)]).toEqual([1, [X, Y], ["10.8.0.2"]]);
   });
 
   it("does not hold up a quarantine", () => {
@@ -245,7 +241,12 @@ describe("an address that a peer's policy gains", () => {
       action: RuleAction.DENY,
     };
     const mode = EnforcementMode.ENFORCED;
-    shop.render(canonical(create(WorkloadPolicySchema, { mode, orderedRules: [rule] })), [DB]);
+    shop.render(
+      canonical(create(WorkloadPolicySchema, { mode, orderedRules: [rule] })),
+      [DB],
+      shop.revision,
+      { waiting: [NEW] },
+    );
     expect(shop.pushedGuests()).toEqual([DB]);
   });
 });

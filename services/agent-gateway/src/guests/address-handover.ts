@@ -101,18 +101,15 @@ export class AddressHandover {
       if (record.project === "") return true;
       if (body.quarantines !== "" && body.quarantines !== guest.placement.onHost?.quarantines)
         return true;
-      const { inputs } = this.#logs.partition(guest.agent.partition);
+      const { inputs } = this.#logs.versions;
       if (Number(inputs?.registryRevision ?? 0n) >= untoldSince) return false;
       return arePeersReady || (guests.get(guest)?.unknownUpTo ?? 0) === 0;
     });
   }
 
-  /** Call when a partition is rendered further. Without a partition, any of them may be. */
-  onRendered(partition?: number): void {
-    for (const [{ agent }, { hosted }] of this.#waiting) {
-      if (partition === undefined || agent.partition === partition || hosted.hasMemberIn(partition))
-        this.#requeue(hosted);
-    }
+  /** Call when the log may be rendered further. */
+  onRendered(): void {
+    for (const { hosted } of this.#waiting.values()) this.#requeue(hosted);
   }
 
   /** Call when a host may have acknowledged its own policy. */
@@ -133,22 +130,23 @@ export class AddressHandover {
 
   /** Returns the REGISTRY revision that a member's head, and every later one, takes into account. */
   #renderedRevision({ agent }: Member): number {
-    const { reached, blocked } = this.#logs.partition(agent.partition);
-    if (blocked !== "" || reached?.generation !== this.#logs.config.generation) return 0;
+    const { versions } = this.#logs;
+    const reached = versions.reachedBy(agent.workload);
+    if (versions.blocked !== "" || reached?.generation !== this.#logs.config.generation) return 0;
     return this.#logs.hasInputs(reached) ? Number(reached.registryRevision) : 0;
   }
 
-  /** False if a guest's wide sets may be older than its partition's render. */
+  /** False if a guest's wide sets may be older than the last render. */
   #hasRenderedSets(member: Member): boolean {
     if (member.link === undefined || !namesWideSets(member)) return true;
-    const { reached, wideList } = this.#logs.partition(member.agent.partition);
-    return wideList?.digest === wideSetsOf(reached) && hasWideSets(member, this.#logs);
+    const { lastBatch, wideList } = this.#logs.versions;
+    return wideList?.digest === wideSetsOf(lastBatch) && hasWideSets(member, this.#logs);
   }
 
   /** Returns the REGISTRY revision that the policy in force for a member takes into account. */
   #appliedRevision(member: Member): number {
     const { agent, sync } = member;
-    const { heads, refused } = this.#logs.partition(agent.partition);
+    const { heads, refused } = this.#logs.versions;
     const rendered = this.#renderedRevision(member);
     const isIdle = sync.pending.length === 0;
     if (isIdle && sync.has.version === 0) return rendered;
@@ -193,8 +191,9 @@ export class AddressHandover {
   /** True if a member's head will be ready once the gateway has read more. */
   #isOnItsWay(hosted: HostedGuests, guest: Guest): boolean {
     const { agent } = guest;
-    const { heads, refused } = this.#logs.partition(agent.partition);
+    const { heads, refused, waiting } = this.#logs.versions;
     if (refused.has(agent.workload)) return false;
+    if (waiting.has(agent.workload)) return true;
     if (hosted.loading.has(guest) || whyNotForInstance(guest, this.#logs) !== "") return true;
     const since = this.#ownRecord(guest)?.sinceRevision ?? 0;
     return !heads.get(agent.workload)?.digest && this.#renderedRevision(guest) < since;

@@ -30,7 +30,8 @@ function lapsed(): ClusterScene {
 
 describe("a node's lease for ClusterIPs lapses", () => {
   it.each<[string, (cluster: ClusterScene) => unknown]>([
-    ["one caller's partition is not rendered", (cluster) => cluster.renderMs.set(SECOND, NEVER)],
+    ["nothing is rendered", (cluster) => Object.assign(cluster, { renderMs: NEVER })],
+    ["one caller waits for its version", (cluster) => cluster.waiting.add(SECOND)],
     ["the agent installs nothing", (cluster) => Object.assign(cluster, { agent: "waits" })],
     ["installs fail", (cluster) => Object.assign(cluster, { agent: "fails" })],
     ["the host refuses one caller's policy", (cluster) => cluster.refusing.add(FIRST)],
@@ -50,7 +51,7 @@ describe("a node's lease for ClusterIPs lapses", () => {
     const cluster = leased();
     const inputs = inputsAt(1, cluster.scene.revision);
     const refused = [{ workload: FIRST, reason: "too large" }];
-    cluster.scene.bench.feed(batch("rw", FIRST, { inputs, refused }));
+    cluster.scene.bench.feed(batch("rw", { inputs, refused }));
     cluster.run(35_000);
     expect(cluster.events).toEqual([]);
   });
@@ -107,7 +108,7 @@ describe("a lapsed lease for ClusterIPs returns", () => {
     const cluster = lapsed();
     const routed: number[][] = [];
     cluster.onEvent = () => routed.push(cluster.routed);
-    cluster.renderMs.set(SECOND, 12_000);
+    cluster.renderMs = 12_000;
     cluster.isRegistrarUp = true;
     cluster.run(6000);
     if (isNew) cluster.connect();
@@ -140,8 +141,7 @@ describe("a lapsed lease for ClusterIPs returns", () => {
     cluster.restartGateway();
     cluster.hold = "a commit is lost";
     cluster.connect();
-    cluster.scene.renderWithout(FIRST);
-    cluster.scene.renderWithout(SECOND);
+    cluster.scene.renderNothing();
     cluster.notice();
     cluster.run(5000);
     expect(cluster.events.filter(({ kind }) => kind === "confirm")).toEqual([]);
@@ -182,7 +182,7 @@ describe("a node keeps its lease for ClusterIPs", () => {
 
   it.each([0, 2000, 12_000])("under steady churn that takes %i ms to render", (delayMs) => {
     const cluster = leased();
-    for (const pod of CALLERS) cluster.renderMs.set(pod, delayMs);
+    cluster.renderMs = delayMs;
     expectLeased(cluster, () => cluster.replaceEndpoint());
   });
 
@@ -228,12 +228,14 @@ describe("under random faults, a node's lease for ClusterIPs", () => {
       };
       const heal = () => {
         Object.assign(cluster, { isRegistrarUp: true, agent: "installs", hold: "" });
-        for (const pod of CALLERS) cluster.renderMs.set(pod, 0);
+        cluster.renderMs = 0;
+        cluster.waiting.clear();
         if (lostCommit !== undefined) connect(undefined);
       };
       const faults: (() => unknown)[] = [
         () => Object.assign(cluster, { isRegistrarUp: !cluster.isRegistrarUp }),
-        () => cluster.renderMs.set(random.pick(CALLERS), random.pick([0, 2000, 9000, NEVER])),
+        () => Object.assign(cluster, { renderMs: random.pick([0, 2000, 9000, NEVER]) }),
+        () => cluster.waiting.add(random.pick(CALLERS)),
         () => Object.assign(cluster, { agent: random.pick(["installs", "waits", "fails"]) }),
         () => Object.assign(cluster, { hold: cluster.hold === "" ? "a commit is lost" : "" }),
         () => connect(random.pick([undefined, "host", "pods"] as const)),

@@ -197,7 +197,7 @@ export class ContainerGuests {
   #register(session: Session, id: string, kept: KeptReport, namespace: string): void {
     const { context, reports } = this.#deps;
     if (context.moment().monotonicMs < kept.retryAtMs) return;
-    const agent = { ...session.agent, workload: id, partition: partitionOf(id) };
+    const agent = { ...session.agent, workload: id };
     const applicant = { agent, link: session };
     kept.sent = { as: applicant, namespace };
     kept.retryAtMs = Number.POSITIVE_INFINITY;

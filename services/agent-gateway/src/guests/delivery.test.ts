@@ -271,7 +271,7 @@ describe("a pod that is recreated under the same id", () => {
     expect(scene.push().heads).toMatchObject([{ instance: "uid-2", version: 3n }]);
   });
 
-  it("gets an unchanged body as soon as its partition is rendered from its record", () => {
+  it("gets an unchanged body as soon as the log is rendered from its record", () => {
     const scene = syncedGuests(A, ["pod-0"], { instance: "uid-1" });
     scene.admit("pod-0", { instance: "uid-2" });
     scene.render(A, ["pod-0"]);

@@ -60,30 +60,24 @@ export class EndpointCheck {
 
   #hasEndpoints(member: Member, isAcknowledged: boolean): boolean {
     const { agent, sync } = member;
-    if (this.#logs.partition(agent.partition).refused.has(agent.workload)) return false;
-    if (decideAction(member, this.#logs).kind === "synced")
-      return this.#isRendered(agent.partition);
+    if (this.#logs.versions.refused.has(agent.workload)) return false;
+    if (decideAction(member, this.#logs).kind === "synced") return this.#isRendered(agent.workload);
     // Its newest policy is on the way, but the one that it has acknowledged may be new enough.
     return isAcknowledged && this.#covers(sync.inputs);
   }
 
   /** A guest without such routes may be stuck at no cost, unless its next policy has old ones. */
   #getsNoOldEndpoints({ agent, placement }: Guest): boolean {
-    const { heads, refused } = this.#logs.partition(agent.partition);
+    const { heads, refused } = this.#logs.versions;
     const digest = heads.get(agent.workload)?.digest ?? "";
     if (digest === placement.onHost?.digest) return true;
     const body = digest === "" ? undefined : this.#bodies.get(digest);
     if (body !== undefined && !objectsOf(body).hasClusterRoutes) return true;
-    return refused.has(agent.workload) ? digest === "" : this.#isRendered(agent.partition);
+    return refused.has(agent.workload) ? digest === "" : this.#isRendered(agent.workload);
   }
 
-  #isRendered(partition: number): boolean {
-    const { reached, lastBatch } = this.#logs.partition(partition);
-    if (this.#covers(reached)) return true;
-    const unchanged = this.#logs.cluster.unchangedUpTo(partition, lastBatch);
-    // The notice may be from before a rollback of REGISTRY.
-    const isRead = (unchanged?.registryRevision ?? 0n) <= this.#logs.registryRevision;
-    return isRead && this.#covers(unchanged);
+  #isRendered(workload: string): boolean {
+    return this.#covers(this.#logs.versions.reachedBy(workload));
   }
 
   #covers(inputs: Inputs | undefined): boolean {

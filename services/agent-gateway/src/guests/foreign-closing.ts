@@ -1,4 +1,3 @@
-import { partitionOf } from "@ringwall/streams";
 import { EnforcementMode, type GuestPush } from "@ringwall/wire";
 import type { BodyCache } from "../content/body-cache.ts";
 import type { Logs } from "../logs/logs.ts";
@@ -19,7 +18,7 @@ export function takeForeignClosing(
   const closing: ForeignClosing = { closeForeign: [], openForeign: [] };
   const told = new Map<string, boolean>();
   for (const { workload } of hosted.link.status.foreignGuests) {
-    const digest = logs.partition(partitionOf(workload)).heads.get(workload)?.digest;
+    const digest = logs.versions.heads.get(workload)?.digest;
     if (!digest) continue;
     const mode = bodies.modeOf(digest) || bodies.get(digest)?.policy.mode;
     if (mode === undefined) {

@@ -2,12 +2,11 @@ import { CLOCK_SKEW_MS, isBelow } from "@ringwall/streams";
 import type { GuestRecord } from "../logs/guest-index.ts";
 import type { Logs } from "../logs/logs.ts";
 import type { Guest } from "../session/session.ts";
-import { isWithinCut } from "./wide-delivery.ts";
 
 /**
  * Returns why the guest's head cannot be attributed to its registered instance; empty if it can. A
  * pod can be recreated under the same id with other labels, and a head does not name its instance.
- * So the partition must be rendered from a revision that has this instance, and from none that the
+ * So the head must be rendered from a revision that has this instance, and from none that the
  * gateway has not read, which might have the next one. A container guest waits for the latter too,
  * because its head might allow an address whose holder the gateway does not know.
  */
@@ -16,7 +15,8 @@ export function whyNotForInstance({ agent, placement }: Guest, logs: Logs): stri
   if (record === undefined || (record.instance === "" && record.project === "")) return "";
   // The host already holds a head of this instance, and heads only advance.
   const isKnown = placement.instance === record.instance;
-  const { reached, inputs, refused } = logs.partition(agent.partition);
+  const { inputs, refused } = logs.versions;
+  const reached = logs.versions.reachedBy(agent.workload);
   if (!isKnown && (reached?.registryRevision ?? 0n) < record.sinceRevision) {
     return "not rendered yet";
   }
@@ -62,10 +62,10 @@ export function hasDeparted(guest: Guest, logs: Logs): boolean {
   const host = registry.guests.get(agent.workload)?.host;
   if (host !== undefined) return host !== link.agent.workload;
   if (registry.has(agent.workload)) return isReplaced(guest, logs);
-  const partition = logs.partition(agent.partition);
-  const isRendered = !isBelow(partition.inputs, inputs) || isWithinCut(guest, logs);
-  const isCurrent = partition.blocked === "" && !logs.isOverruled(partition) && isRendered;
-  return isCurrent && (partition.heads.get(agent.workload)?.digest ?? "") === "";
+  const { versions } = logs;
+  const isCurrent =
+    versions.blocked === "" && !logs.isOverruled && !isBelow(versions.inputs, inputs);
+  return isCurrent && (versions.heads.get(agent.workload)?.digest ?? "") === "";
 }
 
 /**

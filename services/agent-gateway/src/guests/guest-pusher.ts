@@ -95,7 +95,7 @@ export class GuestPusher {
     const { agent, status, sync } = guest;
     const wasSynced = status.enforcesLatestPolicy || guestMarks.of(hosted.link).isBehind(guest);
     if (!wasSynced || hosted.members.get(agent.workload) !== guest) return false;
-    const digest = logs.partition(agent.partition).heads.get(agent.workload)?.digest ?? "";
+    const digest = logs.versions.heads.get(agent.workload)?.digest ?? "";
     const hasNews = digest !== sync.sent.digest || !hasWideSets(guest, logs);
     return digest !== "" && hasNews && content.bodies.get(digest) !== undefined;
   }
@@ -131,7 +131,7 @@ export class GuestPusher {
   #retryWithNewSets(guest: Guest): void {
     const { sync, placement } = guest;
     if (sync.refusals.size === 0 || sync.pending.length > 0 || !placement.sentSets) return;
-    if (!areCurrent(placement.sentSets, guest, this.#deps.logs)) sync.forgetRefusals();
+    if (!areCurrent(placement.sentSets, this.#deps.logs)) sync.forgetRefusals();
   }
 
   /** True if the guest's new body or its claimed one is being read, and no read of it has failed. */
@@ -139,7 +139,7 @@ export class GuestPusher {
     const { logs, content } = this.#deps;
     if (due !== undefined) return content.bodies.isLoading(placement.claimed);
     if (content.bodies.pending === 0) return false;
-    const digest = logs.partition(agent.partition).heads.get(agent.workload)?.digest ?? "";
+    const digest = logs.versions.heads.get(agent.workload)?.digest ?? "";
     return digest !== sync.sent.digest && content.bodies.isLoading(digest);
   }
 

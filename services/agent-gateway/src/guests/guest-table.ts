@@ -1,5 +1,5 @@
 import { create } from "@bufbuild/protobuf";
-import { copyString, partitionOf } from "@ringwall/streams";
+import { copyString } from "@ringwall/streams";
 import { type GuestClaims, type Hello, HelloSchema, isWorkloadId } from "@ringwall/wire";
 import type { BodyCache } from "../content/body-cache.ts";
 import type { GatewayContext } from "../context.ts";
@@ -197,7 +197,6 @@ export class GuestTable {
       agent: {
         ...link.agent,
         workload: copyString(workload),
-        partition: partitionOf(workload),
         // The row must outrank one that a former host left behind, whose session may be newer.
         session: Math.max(link.agent.session, this.#deps.listedSession(workload) + 1),
       },

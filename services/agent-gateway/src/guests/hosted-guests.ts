@@ -1,6 +1,5 @@
 import type { RecordPosition } from "@ringwall/streams";
 import type { GuestClaims, GuestGap, SourceDrops } from "@ringwall/wire";
-import { addCount } from "../add-count.ts";
 import type { BodyCache } from "../content/body-cache.ts";
 import type { BodyObjects } from "../content/body-objects.ts";
 import type { NamedSets } from "../content/wide-list.ts";
@@ -87,7 +86,6 @@ export class HostedGuests {
   drops: ReadonlyMap<string, readonly SourceDrops[]> = new Map();
   readonly #ready = new Map<Guest, ReadyHead>();
   readonly #members = new Map<string, Guest>();
-  readonly #membersByPartition = new Map<number, number>();
 
   /** `claims` are those of the agent's Hello. */
   constructor(link: Session, claims: GuestClaims | undefined, bodies: BodyCache) {
@@ -112,19 +110,13 @@ export class HostedGuests {
     return this.#ready;
   }
 
-  hasMemberIn(partition: number): boolean {
-    return this.#membersByPartition.has(partition);
-  }
-
   /** Adds a guest that is not a member yet. */
   addMember(guest: Guest): void {
     this.#members.set(guest.agent.workload, guest);
-    addCount(this.#membersByPartition, guest.agent.partition, 1);
   }
 
   removeMember(guest: Guest): void {
-    const { workload, partition } = guest.agent;
-    if (this.#members.delete(workload)) addCount(this.#membersByPartition, partition, -1);
+    this.#members.delete(guest.agent.workload);
     this.#ready.delete(guest);
     this.advanced.delete(guest);
     this.loading.delete(guest);

@@ -194,7 +194,7 @@ describe("a guest", () => {
     scene.settle();
     expect(scene.push().gone).toEqual([]);
     scene.register(OTHER);
-    scene.renderWithout("pod-0");
+    scene.renderNothing();
     scene.beat(10);
     expect(scene.push().gone).toEqual(["pod-0"]);
   });

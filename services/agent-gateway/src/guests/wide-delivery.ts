@@ -1,11 +1,11 @@
 /** Decides which wide sets and inputs go with a guest's head. See docs/adr/0023-wide-sets-have-no-versions.md. */
 import { failure, type Result, success } from "@ringwall/basics";
-import { isBelow, wideSetsOf } from "@ringwall/streams";
+import { wideSetsOf } from "@ringwall/streams";
 import type { Inputs } from "@ringwall/wire";
 import type { BodyObjects } from "../content/body-objects.ts";
 import type { NamedSets } from "../content/wide-list.ts";
+import { withoutWideSets } from "../logs/delivery-log.ts";
 import type { Logs } from "../logs/logs.ts";
-import { withoutWideSets } from "../logs/partition.ts";
 import type { Guest, Member } from "../session/session.ts";
 
 /** What is sent with a guest's head. */
@@ -23,31 +23,21 @@ export function namesWideSets({ sync, placement }: Guest): boolean {
 /** False if the host may lack the current members of a wide set that it needs for the member. */
 export function hasWideSets(member: Member, logs: Logs): boolean {
   if (member.link === undefined || !namesWideSets(member)) return true;
-  return areCurrent(member.placement.setsOnHost, member, logs);
+  return areCurrent(member.placement.setsOnHost, logs);
 }
 
-/** True if these are still the members of the sets in the guest's partition. */
-export function areCurrent(sets: NamedSets | undefined, { agent }: Guest, logs: Logs): boolean {
-  const { wideList } = logs.partition(agent.partition);
-  return sets !== undefined && sets.digest === wideList?.select(sets.names)?.digest;
-}
-
-/** True if wide sets have taken a guest past its partition's last batch, and the partition has come as far. */
-export function isWithinCut({ agent, link, sync }: Member, logs: Logs): boolean {
-  const { cut } = logs.partition(agent.partition);
-  return (
-    link !== undefined && cut !== undefined && !isBelow(cut, sync.inputs) && logs.hasInputs(cut)
-  );
+/** True if these are still the members of the sets. */
+export function areCurrent(sets: NamedSets | undefined, { versions }: Logs): boolean {
+  return sets !== undefined && sets.digest === versions.wideList?.select(sets.names)?.digest;
 }
 
 /** Returns what goes with the body of a guest's head, or why the body must not be sent now. */
 export function cutFor(guest: Guest, { wideNames }: BodyObjects, logs: Logs): Result<Cut> {
-  const { agent, sync } = guest;
-  const { inputs, cut, wideList, refused } = logs.partition(agent.partition);
+  const { agent } = guest;
+  const { inputs, cut, wideList, refused } = logs.versions;
   if (wideNames === "") {
-    const newest = isBelow(inputs, sync.inputs) ? cut : inputs;
-    if (newest === undefined) return failure("not rendered yet");
-    return success({ inputs: withoutWideSets(newest), wideSets: undefined });
+    if (inputs === undefined) return failure("not rendered yet");
+    return success({ inputs: withoutWideSets(inputs), wideSets: undefined });
   }
   if (!agent.profile.takesWideSets)
     return failure("its policy is rendered again once its host's agent has reported its addresses");

@@ -1,6 +1,5 @@
 import { attempt, EffectFailed, type StoredRecord, type Task } from "@ringwall/actor";
-import { type RegistryFollower, readBatch, sameInputs } from "@ringwall/streams";
-import type { Inputs, UnchangedPartitions } from "@ringwall/wire";
+import type { RegistryFollower } from "@ringwall/streams";
 import type { GatewayContext } from "../context.ts";
 
 /** A notice that took longer than this to arrive was retained or replayed. */
@@ -12,12 +11,10 @@ interface Arrival {
   readonly readMs: number;
 }
 
-/** Tracks how far a cluster's changes have come: into REGISTRY, and through the renderers. */
+/** Tracks how far a cluster's changes have come into REGISTRY. */
 export class ClusterProgress {
   readonly #context: GatewayContext;
   readonly #follower: Pick<RegistryFollower, "catchUp">;
-  /** The renderers' last statement about each partition. */
-  readonly #unchanged = new Map<number, UnchangedPartitions>();
   #lastArrival: Arrival | undefined;
   #noticeMs = Number.NEGATIVE_INFINITY;
   #clearedMs = Number.NEGATIVE_INFINITY;
@@ -38,16 +35,14 @@ export class ClusterProgress {
     return this.#revision;
   }
 
-  /** Follows the notices of the registrar and the renderers. Calls `noticed` when `noticeMs` advances. */
+  /** Follows the registrar's notices. Calls `noticed` when `noticeMs` advances. */
   start(noticed: () => void): void {
     const { tasks, names } = this.#context;
-    const filters = [names.clusterWatch, names.renderProgressAll];
     tasks.keepFollowing(
-      { stream: "OWNERS", filters, from: "last-per-subject" },
+      { stream: "OWNERS", filters: [names.clusterWatch], from: "last-per-subject" },
       {
         record: (record) => {
-          if (record.subject !== names.clusterWatch) this.#noteUnchanged(record);
-          else if (record.payload.length > 0) tasks.start(this.#takeNotice(record, noticed));
+          if (record.payload.length > 0) tasks.start(this.#takeNotice(record, noticed));
         },
       },
     );
@@ -58,24 +53,11 @@ export class ClusterProgress {
     this.#revision = Math.max(this.#revision, revision);
   }
 
-  /** Returns newer inputs that give a partition the same policies as its batch from `batch`. */
-  unchangedUpTo(partition: number, batch: Inputs | undefined): Inputs | undefined {
-    const said = this.#unchanged.get(partition);
-    return sameInputs(said?.batch, batch) ? said?.inputs : undefined;
-  }
-
   /** Call when REGISTRY was recreated or rolled back. */
   clear(): void {
-    this.#unchanged.clear();
     this.#noticeMs = Number.NEGATIVE_INFINITY;
     this.#clearedMs = this.#context.moment().monotonicMs;
     this.#revision = 0;
-  }
-
-  #noteUnchanged(record: StoredRecord): void {
-    for (const said of readBatch(record)?.unchanged ?? []) {
-      for (const partition of said.partitions) this.#unchanged.set(partition, said);
-    }
   }
 
   /** A notice can overtake the records that it vouches for, so it counts once those are read. */

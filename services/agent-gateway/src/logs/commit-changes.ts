@@ -1,10 +1,11 @@
+import type { VersionChange, VersionLog } from "@ringwall/streams";
 import type { Inputs } from "@ringwall/wire";
 
 /** Maximum number of commit ranges that are tracked. */
-const COMMITS_KEPT = 32;
+const COMMITS_KEPT = 256;
 
 /** Maximum number of workload entries over all ranges. The newest range is always kept. */
-const WORKLOADS_KEPT = 10_000;
+const WORKLOADS_KEPT = 500_000;
 
 /** The version changes caused by the commits in the sequence range (`after`, `upTo`]. */
 interface CommitRange {
@@ -14,7 +15,7 @@ interface CommitRange {
   readonly versions: Map<string, number>;
 }
 
-/** Tracks which workloads of one partition the recent commits changed, according to VERSIONS. */
+/** Tracks which workloads the recent commits changed, according to VERSIONS. */
 export class CommitChanges {
   #ranges: CommitRange[] = [];
   #generation = 0n;
@@ -36,30 +37,35 @@ export class CommitChanges {
   }
 
   /**
-   * Records version advances rendered from `inputs`, and attributes them to the commits after
-   * `reached`. If there are no such commits, a registry change caused them and they are ignored.
+   * Attributes a record's advances to the commits after the `former` batch. If there are no such commits, a
+   * registry change caused them and they are ignored. A late advance belongs to all that it has waited for.
    */
-  recordAdvances(
-    reached: Inputs | undefined,
-    inputs: Inputs | undefined,
-    advances: readonly { readonly workload: string; readonly toVersion: number }[],
+  record(
+    former: Inputs | undefined,
+    { inputs, waiting }: Pick<VersionLog, "inputs" | "waiting">,
+    { advances, late }: Pick<VersionChange, "advances" | "late">,
   ): void {
-    if (inputs === undefined || advances.length === 0) return;
+    if (inputs === undefined || advances.length + waiting.size === 0) return;
     if (inputs.generation !== this.#generation) {
       // Sequences are not comparable across generations: CONFIG may have been replaced.
       this.#ranges = [];
       this.#generation = inputs.generation;
       this.#forgotten = 0n;
     }
-    const isSameLife = reached?.generation === inputs.generation;
-    const after = isSameLife ? reached.configSequence : 0n;
-    if (inputs.configSequence <= after) return;
-    let last = this.#ranges.at(-1);
-    if (last?.upTo !== inputs.configSequence) {
-      last = { after, upTo: inputs.configSequence, versions: new Map() };
-      this.#ranges.push(last);
+    const sequenceOf = (reached: Inputs | undefined) =>
+      reached?.generation === inputs.generation ? reached.configSequence : 0n;
+    const [after, upTo] = [sequenceOf(former), inputs.configSequence];
+    if (upTo > after && this.#ranges.at(-1)?.upTo !== upTo)
+      this.#ranges.push({ after, upTo, versions: new Map() });
+    const newestFirst = this.#ranges.toReversed();
+    for (const { workload, toVersion } of advances) {
+      const since = late.has(workload) ? sequenceOf(late.get(workload)) : after;
+      for (const range of newestFirst) {
+        if (range.upTo <= since) break;
+        if (range.upTo === upTo || !range.versions.has(workload))
+          range.versions.set(workload, toVersion);
+      }
     }
-    for (const { workload, toVersion } of advances) last.versions.set(workload, toVersion);
     this.#trim();
   }
 

@@ -1,7 +1,6 @@
 import { createHash } from "node:crypto";
 import { clone, create, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
 import { bodyDigest } from "@ringwall/rendered";
-import { partitionOf } from "@ringwall/streams";
 import { fromHex, VersionCheckpointSchema } from "@ringwall/wire";
 import { describe, expect, it } from "vitest";
 import { Bench } from "../testing/bench.ts";
@@ -18,13 +17,13 @@ import {
 
 const A = body("10.0.0.1/32");
 
-/** Feeds a checkpoint of web-1's partition. */
+/** Feeds a checkpoint. */
 function checkpoint(bench: Bench, init: MessageInitShape<typeof VersionCheckpointSchema>): void {
   const part = create(VersionCheckpointSchema, { inputs: inputsAt(1), count: 1, ...init });
   const whole = clone(VersionCheckpointSchema, part);
   const digest = createHash("sha256").update(toBinary(VersionCheckpointSchema, part)).digest();
   whole.totalDigest = new Uint8Array(digest);
-  const subject = bench.names.checkpoint("version", partitionOf("web-1"), "a", 0);
+  const subject = bench.names.checkpoint("version", "a", 0);
   bench.record("CHECKPOINTS", { subject, payload: toBinary(VersionCheckpointSchema, whole) });
 }
 
@@ -41,7 +40,7 @@ function readAgain(
 
 function withHead(at: bigint) {
   const heads = [{ workload: "web-1", version: 3n, digest: fromHex(bodyDigest(A)) }];
-  return epoch("rw", "web-1", at, { heads, inputs: inputsAt(1) });
+  return epoch("rw", at, { heads, inputs: inputsAt(1) });
 }
 
 describe("a gateway after a stream rollback", () => {
@@ -120,7 +119,7 @@ describe("a gateway after a stream rollback", () => {
     expect(bench.all("publish").filter(({ subject }) => subject.endsWith(".down"))).toHaveLength(1);
     expect(bench.status().detail).toContain("being re-rendered");
     const inputs = { ...inputsAt(1), generation };
-    bench.feed(batch("rw", "web-1", { epoch: 9n, inputs }));
+    bench.feed(batch("rw", { epoch: 9n, inputs }));
     expect(bench.push()).toMatchObject({ epoch: 9n, headVersion: 3n });
   });
 

@@ -1,7 +1,6 @@
 import { createHash } from "node:crypto";
 import { clone, create, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
 import { bodyDigest } from "@ringwall/rendered";
-import { partitionOf } from "@ringwall/streams";
 import { AgentState, fromHex, VersionCheckpointSchema } from "@ringwall/wire";
 import { describe, expect, it } from "vitest";
 import { Bench, claim } from "../testing/bench.ts";
@@ -9,11 +8,10 @@ import { advance, body, commit, epoch, inputsAt, registered, stored } from "../t
 
 const A = body("10.0.0.1/32");
 const B = body("10.0.0.2/32");
-const PARTITION = partitionOf("web-1");
 
 type Init = MessageInitShape<typeof VersionCheckpointSchema>;
 
-/** Feeds a single-part checkpoint of web-1's partition. `damage` corrupts its digest. */
+/** Feeds a single-part checkpoint. `damage` corrupts its digest. */
 function checkpoint(bench: Bench, slot: string, init: Init, damage = false): void {
   const part = create(VersionCheckpointSchema, {
     epoch: 5n,
@@ -28,7 +26,7 @@ function checkpoint(bench: Bench, slot: string, init: Init, damage = false): voi
   const digest = createHash("sha256").update(toBinary(VersionCheckpointSchema, part)).digest();
   last.totalDigest = damage ? new Uint8Array(32) : new Uint8Array(digest);
   bench.record("CHECKPOINTS", {
-    subject: bench.names.checkpoint("version", PARTITION, slot === "a" ? "a" : "b", 0),
+    subject: bench.names.checkpoint("version", slot === "a" ? "a" : "b", 0),
     payload: toBinary(VersionCheckpointSchema, last),
   });
 }
@@ -48,7 +46,7 @@ describe("a gateway that starts from checkpoints", () => {
     checkpoint(bench, "a", {});
     bench.read(60);
     const follow = bench.all("follow").find(({ stream }) => stream === "VERSIONS");
-    expect(follow?.from).toBe("all");
+    expect(follow?.from).toBe(41);
     bench.hello("web-1", claim(A, 9, 5n));
     expect(bench.state()).toBe(AgentState.SYNCED);
   });
@@ -78,7 +76,7 @@ describe("a gateway that starts from checkpoints", () => {
     bench.feed(advance("rw", "web-1", undefined, { version: 1, policy: B }, { epoch: 5n }));
     expect(bench.pushes()).toEqual([]);
     const heads = [{ workload: "web-1", version: 9n, digest: fromHex(bodyDigest(A)) }];
-    bench.feed(epoch("rw", "web-1", 6n, { heads, inputs: inputsAt(1) }));
+    bench.feed(epoch("rw", 6n, { heads, inputs: inputsAt(1) }));
     expect(bench.push()).toMatchObject({ epoch: 6n, headVersion: 9n });
   });
 });
@@ -95,7 +93,7 @@ describe("a gateway whose log is lost while it runs", () => {
     bench.hello();
     expect(bench.pushes()).toEqual([]);
     const heads = [{ workload: "web-1", version: 1n, digest: fromHex(bodyDigest(A)) }];
-    bench.feed(epoch("rw", "web-1", 2n, { heads, inputs: inputsAt(1) }));
+    bench.feed(epoch("rw", 2n, { heads, inputs: inputsAt(1) }));
     expect(bench.push()).toMatchObject({ epoch: 2n, headVersion: 1n });
   });
 
@@ -118,7 +116,7 @@ describe("a gateway whose log is lost while it runs", () => {
     const bench = Bench.ready();
     for (const entry of [...stored("rw", A), ...stored("rw", B)]) bench.feed(entry);
     bench.feed(advance("rw", "web-1", undefined, { version: 1, policy: B }));
-    const later = epoch("rw", "db-1", 1n, { inputs: inputsAt(1) });
+    const later = epoch("rw", 1n, { inputs: inputsAt(1) });
     bench.record("VERSIONS", { ...later, sequence: 41 });
     bench.wait(500);
     checkpoint(bench, "a", { epoch: 1n });

@@ -6,21 +6,20 @@ import {
   type Task,
 } from "@ringwall/actor";
 import {
-  type AppliedVersionRecord,
   Checkpoints,
   ConfigLog,
   type HistoryVerdict,
+  type ReadVersionRecord,
   RegistryFollower,
-  UnchangedLog,
-  VersionLog,
+  type VersionChange,
   VersionReader,
 } from "@ringwall/streams";
 import type { Inputs } from "@ringwall/wire";
 import type { GatewayContext } from "../context.ts";
 import { ClusterProgress } from "./cluster-progress.ts";
+import { DeliveryLog } from "./delivery-log.ts";
 import { FleetAddresses } from "./fleet-addresses.ts";
 import { HoldStatusPoller } from "./hold-status-poller.ts";
-import { Partition } from "./partition.ts";
 import { ReadRecords } from "./read-records.ts";
 import { RegistryHistory } from "./registry-history.ts";
 import { WorkloadKeyIndex } from "./workload-key-index.ts";
@@ -32,8 +31,6 @@ const REREAD_DELAY_MS = 5000;
 interface LogEvents {
   /** Called when a condition that blocks pushes may have changed. */
   readonly moved: () => void;
-  /** Called when the renderers have said that newer inputs leave partitions unchanged. */
-  readonly confirmed: () => void;
   /** Called when a workload was added to or removed from the registry, or its headers changed. */
   readonly registered: (workload: string) => void;
   /** Called when the list of `addresses` has changed. */
@@ -42,8 +39,8 @@ interface LogEvents {
   readonly registryLost: () => void;
   /** Called when any head may have changed without `recorded`. */
   readonly headsLost: () => void;
-  /** Called after a VERSIONS record has been applied. */
-  readonly recorded: (record: StoredRecord, taken: AppliedVersionRecord<Partition>) => void;
+  /** Called after a VERSIONS record has been read. `change` is undefined if it was ignored. */
+  readonly recorded: (record: StoredRecord, change: VersionChange | undefined) => void;
 }
 
 /**
@@ -52,6 +49,7 @@ interface LogEvents {
  */
 export class Logs {
   readonly registry = new WorkloadKeyIndex();
+  readonly versions = new DeliveryLog();
   readonly cluster: ClusterProgress;
   readonly records = new ReadRecords();
   readonly addresses: FleetAddresses;
@@ -62,13 +60,11 @@ export class Logs {
   readonly #environment: string;
   readonly #events: LogEvents;
   readonly #keepers: HoldStatusPoller;
-  readonly #versions: VersionLog<Partition>;
-  readonly #reader: VersionReader<Partition>;
+  readonly #reader: VersionReader;
   /** Names of the logs that have not been read to the end yet. */
   readonly #unread = new Set(["VERSIONS"]);
-  /** The latest epoch per partition whose missing first record has triggered a re-read. */
-  readonly #rereadEpochs = new Map<number, bigint>();
-  readonly #unchanged = new UnchangedLog();
+  /** The latest epoch whose missing first record has triggered a re-read. */
+  #rereadEpoch = 0n;
   /**
    * Cache of positive `hasInputs` results. Cleared on each CONFIG record and REGISTRY owner record.
    */
@@ -131,17 +127,13 @@ export class Logs {
       events.moved();
     });
     this.#keepers = new HoldStatusPoller(context, events.moved);
-    this.#versions = new VersionLog(
-      context.names,
-      (partition) => new Partition(partition, this.#unchanged),
-    );
     this.#reader = new VersionReader({
       context,
-      versions: this.#versions,
+      versions: this.versions,
       checkpoints: new Checkpoints(context.names),
       from: "checkpoints",
       on: {
-        version: (record, taken) => this.#handleVersionRecord(record, taken),
+        version: (record, read) => this.#handleVersionRecord(record, read),
         caughtUp: () => this.#markCaughtUp("VERSIONS"),
         lost: (detail) => this.#versionsLost(detail),
         checkpointsLost: (detail) => this.#checkpointsLost(detail),
@@ -178,17 +170,6 @@ export class Logs {
       },
     );
     this.#reader.start();
-    // Without these records a partition only seems to be further behind, so it is safe to push meanwhile.
-    this.#context.tasks.keepFollowing(
-      { stream: "RENDERED", filters: [names.renderedUnchanged], from: "last-per-subject" },
-      {
-        record: (record) => {
-          this.#unchanged.apply(record);
-          this.#events.confirmed();
-        },
-        lost: () => this.#unchanged.clear(),
-      },
-    );
   }
 
   /** Calls `keepFollowing`. Nothing is pushed until the reader has caught up. */
@@ -265,16 +246,6 @@ export class Logs {
     return this.#config;
   }
 
-  /** All partitions of VERSIONS. */
-  get partitions(): readonly Partition[] {
-    return this.#versions.partitions;
-  }
-
-  /** Returns a partition of VERSIONS. Throws RangeError for an invalid partition number. */
-  partition(partition: number): Partition {
-    return this.#versions.partition(partition);
-  }
-
   /**
    * True if CONFIG contains the commit that `inputs` name and REGISTRY does not contradict them.
    * Inputs that fail this check may come from another control plane whose log has replaced ours.
@@ -296,12 +267,9 @@ export class Logs {
     return inputs.generation === this.#config.generation ? this.#history.verify(inputs) : "kept";
   }
 
-  /**
-   * True if an operator has accepted the state, starting a new generation, since the partition was
-   * last rendered.
-   */
-  isOverruled({ inputs }: Partition): boolean {
-    return (inputs?.generation ?? 0n) < this.#config.generation;
+  /** True if an operator has accepted the state, starting a new generation, since the last render. */
+  get isOverruled(): boolean {
+    return (this.versions.inputs?.generation ?? 0n) < this.#config.generation;
   }
 
   #markCaughtUp(name: string): void {
@@ -319,27 +287,23 @@ export class Logs {
     this.#events.moved();
   }
 
-  #handleVersionRecord(
-    record: StoredRecord,
-    taken: AppliedVersionRecord<Partition> | undefined,
-  ): void {
-    this.records.add(record, taken !== undefined);
-    if (taken === undefined) {
+  #handleVersionRecord(record: StoredRecord, read: ReadVersionRecord | undefined): void {
+    this.records.add(record, read !== undefined);
+    if (read === undefined) {
       this.#events.headsLost();
       this.#context.outbox.count("ringwall_malformed_records_total", { log: "versions" });
       return;
     }
-    const { partition, log } = taken;
-    const { unreadEpoch, inputs } = log;
+    const { unreadEpoch, inputs } = this.versions;
     this.#renderedRevision = inputs?.registryRevision ?? 0n;
     this.#isRegistryBehind = this.registryRevision < this.#renderedRevision;
-    if (unreadEpoch > (this.#rereadEpochs.get(partition) ?? 0n)) {
+    if (unreadEpoch > this.#rereadEpoch) {
       // The record is in an epoch whose start was not read: the log was rolled back and grew again
       // within the range that a checkpoint covers.
-      this.#rereadEpochs.set(partition, unreadEpoch);
+      this.#rereadEpoch = unreadEpoch;
       this.#rereadForEpoch(unreadEpoch);
     } else {
-      this.#events.recorded(record, taken);
+      this.#events.recorded(record, read.change);
     }
   }
 
@@ -350,14 +314,14 @@ export class Logs {
     if (!this.#isRereading) this.#context.tasks.start(this.#rereadUntilComplete());
   }
 
-  /** Keeps re-reading VERSIONS until the log or a checkpoint contains the start of every epoch. */
+  /** Keeps re-reading VERSIONS until the log or a checkpoint contains the start of its epoch. */
   *#rereadUntilComplete(): Task<void> {
     this.#isRereading = true;
     do {
       yield* pause(REREAD_DELAY_MS);
-      const unread = this.partitions.find(({ unreadEpoch }) => unreadEpoch > 0n);
-      this.#isRereading = unread !== undefined || !this.#reader.isCaughtUp;
-      if (unread !== undefined && this.#reader.isCaughtUp) this.#rereadForEpoch(unread.unreadEpoch);
+      const { unreadEpoch } = this.versions;
+      this.#isRereading = unreadEpoch > 0n || !this.#reader.isCaughtUp;
+      if (unreadEpoch > 0n && this.#reader.isCaughtUp) this.#rereadForEpoch(unreadEpoch);
     } while (this.#isRereading);
   }
 
@@ -370,7 +334,7 @@ export class Logs {
       },
     );
     this.#unread.add("VERSIONS");
-    for (const partition of this.partitions) partition.reset();
+    this.versions.reset();
     this.records.clear();
     this.#events.headsLost();
   }
@@ -380,9 +344,8 @@ export class Logs {
    * version-keepers use the new checkpoints and may see nothing to repair.
    */
   #checkpointsLost(detail: string): void {
-    const isInDoubt =
-      this.loading !== "" ||
-      this.partitions.some(({ blocked, inputs }) => blocked !== "" || !this.hasInputs(inputs));
+    const { blocked, inputs } = this.versions;
+    const isInDoubt = this.loading !== "" || blocked !== "" || !this.hasInputs(inputs);
     if (isInDoubt) this.#reader.reload(`CHECKPOINTS was recreated or rolled back: ${detail}`);
   }
 }

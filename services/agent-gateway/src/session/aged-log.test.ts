@@ -21,14 +21,14 @@ function removeAndForget(bench: Bench): Bench {
     payload: new Uint8Array(),
     headers: purgeHeaders("1h"),
   });
-  bench.feed(batch("rw", "web-1", { tombstones: [{ workload: "web-1", version: 1n }] }));
-  bench.feed(batch("rw", "web-1", { timeUnixMs: BigInt(TOMBSTONE_TTL_MS + 1) }));
+  bench.feed(batch("rw", { tombstones: [{ workload: "web-1", version: 1n }] }));
+  bench.feed(batch("rw", { timeUnixMs: BigInt(TOMBSTONE_TTL_MS + 1) }));
   return bench;
 }
 
 function accept(bench: Bench): void {
   bench.feed(accepted("rw", ACCEPTED.generation));
-  bench.feed(batch("rw", "web-1", { inputs: ACCEPTED }));
+  bench.feed(batch("rw", { inputs: ACCEPTED }));
 }
 
 describe("the agent of a forgotten host", () => {
@@ -64,7 +64,7 @@ describe("the agent of a forgotten host", () => {
 describe("an agent with a version far above the head", () => {
   it("gets the head of a later epoch", () => {
     const bench = withHead();
-    bench.feed(epoch("rw", "web-1", 2n, { inputs: inputsAt(1) }));
+    bench.feed(epoch("rw", 2n, { inputs: inputsAt(1) }));
     bench.feed(advance("rw", "web-1", undefined, { version: 1, policy: A }, { epoch: 2n }));
     bench.hello("web-1", claim(A, 3 * CLAIM_LIMIT));
     expect(bench.push()).toMatchObject({ epoch: 2n, headVersion: 1n });

@@ -1,6 +1,6 @@
 import { create, toBinary } from "@bufbuild/protobuf";
 import type { Delivery, StepClock } from "@ringwall/actor";
-import { copyString, partitionOf } from "@ringwall/streams";
+import { copyString } from "@ringwall/streams";
 import {
   AgentState,
   type Hello,
@@ -184,7 +184,6 @@ export class AgentInbox {
     const agent = {
       key,
       workload: last?.workload ?? copyString(workload),
-      partition: last?.partition ?? partitionOf(workload),
       session: number,
       nonce: hello.nonce,
       profile: profileOf(hello),

@@ -131,9 +131,9 @@ export class ChangeTraces {
 
   /** Emits a span that starts when the change was stored and ends now. */
   #add(change: ChangeTrace, span: Omit<SpanEffect, "kind" | "startUnixMs" | "endUnixMs">): void {
-    const { sinceUnixMs: startUnixMs, seenUnixMs, sinceMs, partition, commit } = change;
+    const { sinceUnixMs: startUnixMs, seenUnixMs, sinceMs, commit } = change;
     const endUnixMs = seenUnixMs + (this.#moment().monotonicMs - sinceMs);
-    const common = { "ringwall.partition": partition, "ringwall.commit": commit };
+    const common = { "ringwall.commit": commit };
     const attributes = { ...common, ...span.attributes };
     this.#out.add({ kind: "span", ...span, startUnixMs, endUnixMs, attributes });
   }

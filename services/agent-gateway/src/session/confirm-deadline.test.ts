@@ -55,7 +55,7 @@ describe("the deadline of an unconfirmed commit", () => {
   it("is not sent to a host that the commit did not change", () => {
     const bench = synced();
     bench.feed(commit("rw", 2, "prod", [], { confirmWithinMs: 60_000n }));
-    bench.feed(batch("rw", "web-1", { inputs: inputsAt(2) }));
+    bench.feed(batch("rw", { inputs: inputsAt(2) }));
     bench.feed(commit("rw", 3));
     render(bench, 2, 3);
     expect(bench.push()).toMatchObject({ headVersion: 2n, rollbackAfterMs: 0n });

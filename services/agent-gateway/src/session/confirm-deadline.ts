@@ -67,14 +67,14 @@ export class ConfirmDeadline {
     }
     if (deadlineMs !== undefined && deadlineMs <= monotonicMs) return true;
     if (takenBack === undefined) return false;
-    const { reached } = this.#logs.partition(member.agent.partition);
+    const reached = this.#logs.versions.reachedBy(member.agent.workload);
     const isRendered = (reached?.configSequence ?? 0n) >= takenBack.by;
     return !isRendered && this.#delivers(member, takenBack.sequence);
   }
 
   /** True if the commit changed the workload's policy and the agent does not have that change. */
   #delivers({ agent, sync }: Member, sequence: number): boolean {
-    const { changes, epoch } = this.#logs.partition(agent.partition);
+    const { changes, epoch } = this.#logs.versions;
     const changed = changes.of(BigInt(sequence));
     // After a checkpoint or a new epoch, the log no longer says which workloads a commit changed.
     if (changed === undefined) return (sync.inputs?.configSequence ?? 0n) < sequence;

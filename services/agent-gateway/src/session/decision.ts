@@ -1,9 +1,8 @@
 import { CLAIM_LIMIT, isBelow, predatesAcceptance, sameTakeover } from "@ringwall/streams";
 import { AgentState, StatusReason } from "@ringwall/wire";
 import { hasRecord, whyNotForInstance } from "../guests/guest-decision.ts";
-import { hasWideSets, isWithinCut } from "../guests/wide-delivery.ts";
+import { hasWideSets } from "../guests/wide-delivery.ts";
 import type { Logs } from "../logs/logs.ts";
-import type { Partition } from "../logs/partition.ts";
 import type { Member } from "./session.ts";
 import { isSame, type PolicyVersion, type SyncState } from "./sync-state.ts";
 
@@ -31,17 +30,18 @@ export function decideAction(member: Member, logs: Logs): Decision {
   if (logs.loading !== "") return withhold(AgentState.PENDING, logs.loading);
   if (logs.held !== "") return withhold(AgentState.HELD, describeHold(member, logs));
   const { workload } = member.agent;
-  const partition = logs.partition(member.agent.partition);
-  const head = partition.heads.get(workload);
+  const { versions } = logs;
+  const head = versions.heads.get(workload);
   const known = checkWorkload(member, logs, head?.digest);
   if (known !== undefined) return known;
   if (logs.config.head === undefined) {
     return withhold(AgentState.PENDING, "no commit yet; run `ringwall apply` to create one");
   }
-  if (head === undefined) return withhold(AgentState.PENDING, "not rendered yet");
-  const ground = checkLog(member, partition, logs, head.version);
+  if (head === undefined || versions.waiting.has(workload))
+    return withhold(AgentState.PENDING, "not rendered yet");
+  const ground = checkLog(member, logs, head.version);
   if (ground !== undefined) return ground;
-  const point = { epoch: partition.epoch, version: head.version, digest: head.digest };
+  const point = { epoch: versions.epoch, version: head.version, digest: head.digest };
   const hasHeadRecord = member.link === undefined || hasRecord(member, logs);
   const hasHead = isSame(member.sync.has, point) && hasWideSets(member, logs);
   if (hasHeadRecord && hasHead) return { kind: "synced" };
@@ -56,7 +56,7 @@ export function decideAction(member: Member, logs: Logs): Decision {
   if (doubt !== "") return withhold(AgentState.PENDING, doubt);
   // The head may derive from lost state that the operator has given up by accepting. Push only what
   // is rendered in the new generation.
-  return logs.isOverruled(partition)
+  return logs.isOverruled
     ? withhold(
         AgentState.PENDING,
         "an operator accepted the restored state; policies are being re-rendered",
@@ -65,15 +65,13 @@ export function decideAction(member: Member, logs: Logs): Decision {
 }
 
 /**
- * Returns a text that changes whenever a condition changes that `decideAction` checks for all members
- * of a partition. While it stays the same, a synced member needs no new decision until its own
- * record or head changes.
+ * Returns a text that changes whenever a condition changes that `decideAction` checks for all members.
+ * While it stays the same, a synced member needs no new decision until its own record or head changes.
  */
 export function sharedConditions(logs: Logs): string {
-  const doubts = logs.partitions.map(
-    ({ blocked, inputs }) => blocked || (logs.hasInputs(inputs) ? "" : "unknown inputs"),
-  );
-  return [logs.discontinuities, logs.loading, logs.held, logs.config.generation, ...doubts].join();
+  const { blocked, inputs } = logs.versions;
+  const doubt = blocked || (logs.hasInputs(inputs) ? "" : "unknown inputs");
+  return [logs.discontinuities, logs.loading, logs.held, logs.config.generation, doubt].join();
 }
 
 /**
@@ -127,35 +125,25 @@ function checkWorkload(
  * come from this control plane's own past: after a restore, the workload may have been lost instead.
  */
 function wasForgotten({ agent, sync }: Member, logs: Logs): boolean {
-  const { floor, inputs } = logs.partition(agent.partition);
+  const { floor, inputs } = logs.versions;
   const { version } = sync.has;
   if (version === 0 || version > floor || logs.registry.has(agent.workload)) return false;
   return sync.inputs?.generation === logs.config.generation && !isBelow(inputs, sync.inputs);
 }
 
-function checkLog(
-  member: Member,
-  partition: Partition,
-  logs: Logs,
-  headVersion: number,
-): Decision | undefined {
+function checkLog(member: Member, logs: Logs, headVersion: number): Decision | undefined {
+  const log = logs.versions;
   const { has, inputs } = member.sync;
-  if (partition.blocked !== "") return withhold(AgentState.PENDING, partition.blocked);
+  if (log.blocked !== "") return withhold(AgentState.PENDING, log.blocked);
   // Versions of different epochs cannot be compared.
-  const isFarAhead = has.epoch === partition.epoch && has.version > headVersion + CLAIM_LIMIT;
-  if (isFarAhead && !predatesAcceptance(inputs, partition.inputs)) {
+  const isFarAhead = has.epoch === log.epoch && has.version > headVersion + CLAIM_LIMIT;
+  if (isFarAhead && !predatesAcceptance(inputs, log.inputs)) {
     return withhold(
       AgentState.HELD,
       `agent reports policy version ${has.version}, more than ${CLAIM_LIMIT} above the latest (${headVersion})`,
     );
   }
-  if (isBelow(partition.inputs, inputs) && !isWithinCut(member, logs)) {
-    // Wide sets reach the gateways apart from VERSIONS, and the renderers report them again if that is lost.
-    if (inputs?.wideSets !== undefined && logs.hasInputs(inputs))
-      return withhold(
-        AgentState.PENDING,
-        "the gateway has not yet read the peers that its host has",
-      );
+  if (isBelow(log.inputs, inputs)) {
     return withhold(
       AgentState.HELD,
       "the agent's policy is from a newer commit or registry than the control plane's",
@@ -163,13 +151,13 @@ function checkLog(
   }
   // Without this check, a VERSIONS stream copied from another control plane would have its policies
   // pushed to our hosts.
-  if (!logs.hasInputs(partition.inputs)) {
+  if (!logs.hasInputs(log.inputs)) {
     return withhold(
       AgentState.PENDING,
       "the gateway has not yet read the commit or registry that the policy is from",
     );
   }
-  if (inputs && !sameTakeover(inputs, partition.inputs) && logs.isRegistryUnread(inputs)) {
+  if (inputs && !sameTakeover(inputs, log.inputs) && logs.isRegistryUnread(inputs)) {
     return withhold(
       AgentState.PENDING,
       "the gateway has not yet read the registry that the agent's policy is from",

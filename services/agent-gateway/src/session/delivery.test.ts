@@ -1,5 +1,4 @@
 import { apply, bodyDigest, withVersion } from "@ringwall/rendered";
-import { partitionOf } from "@ringwall/streams";
 import { AckStatus, AgentState, fromHex, StatusReason } from "@ringwall/wire";
 import { describe, expect, it } from "vitest";
 import { Bench, claim } from "../testing/bench.ts";
@@ -63,11 +62,11 @@ describe("an agent that is in sync", () => {
 
   it("gets its own delta when several agents share one version step", () => {
     const bench = Bench.ready();
-    const workloads = ["web-1", ...samePartition("web-1", 3)];
+    const workloads = ["web-1", "web-2", "web-3", "web-4"];
     for (const workload of workloads) bench.feed(registered("rw", workload));
     store(bench, A, B);
     const steps = (from: number, digests: readonly [Uint8Array, Uint8Array]) =>
-      batch("rw", "web-1", {
+      batch("rw", {
         steps: [
           {
             fromDigest: digests[0],
@@ -244,12 +243,3 @@ describe("a policy body that the agent refused", () => {
     expect(bench.state()).toBe(AgentState.DEGRADED);
   });
 });
-
-function samePartition(workload: string, count: number): string[] {
-  const found: string[] = [];
-  for (let index = 0; found.length < count; index += 1) {
-    const id = `other-${index}`;
-    if (partitionOf(id) === partitionOf(workload)) found.push(id);
-  }
-  return found;
-}

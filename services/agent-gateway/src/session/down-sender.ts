@@ -39,7 +39,7 @@ export class DownSender {
     trace?: string,
     seq: number = sync.next(),
   ): void {
-    const { epoch, inputsBytes: inputs } = this.#logs.partition(agent.partition);
+    const { epoch, inputsBytes: inputs } = this.#logs.versions;
     const { version: headVersion, digest } = sync.sent;
     const { workload, session } = agent;
     const deadlineMs = PUSHES.has(body) ? sync.pending.at(-1)?.rollbackAtMs : undefined;

@@ -1,6 +1,6 @@
 import { attempt, EffectFailed, type Task } from "@ringwall/actor";
 import { callService } from "@ringwall/bus";
-import type { CommitPosition } from "@ringwall/streams";
+import { type CommitPosition, partitionOf } from "@ringwall/streams";
 import type { GatewayContext } from "../context.ts";
 import type { Member } from "./session.ts";
 
@@ -34,7 +34,7 @@ export class EnforcementReporter {
     const { generation = 0n, configSequence = 0n } = place ?? {};
     const at = { generation, configSequence };
     const mark = { workloads: [agent.workload], enforced: true, at };
-    const { partition } = agent;
+    const partition = partitionOf(agent.workload);
     const answer = yield* attempt(callService(names, "workload.enforced", mark, { partition }));
     const result = answer instanceof EffectFailed ? "failed" : "told";
     outbox.count("ringwall_witnesses_total", { result });

@@ -57,7 +57,7 @@ export class FlowForwarder {
 
   *#forward(session: Session, guest: string, page: FlowPage): Task<void> {
     const { workload } = session.agent;
-    const partition = guest === "" ? session.agent.partition : partitionOf(guest);
+    const partition = partitionOf(guest || session.agent.workload);
     const request =
       guest === "" ? { workload, page } : { workload: guest, host: workload, guestPage: page };
     yield* yieldToMailbox();

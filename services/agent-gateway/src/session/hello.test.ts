@@ -104,7 +104,7 @@ describe("a Hello", () => {
   it("gets an empty delta into a new epoch when the agent already has the body", () => {
     const bench = withHead();
     const heads = [{ workload: "web-1", version: 4n, digest: fromHex(bodyDigest(A)) }];
-    bench.feed(epoch("rw", "web-1", 9n, { heads, inputs: inputsAt(1) }));
+    bench.feed(epoch("rw", 9n, { heads, inputs: inputsAt(1) }));
     bench.hello("web-1", claim(A, 1));
     const { body: sent, epoch: at } = bench.push();
     expect(at).toBe(9n);
@@ -255,7 +255,7 @@ describe("the gateway withholds policy", () => {
 
   it("that was rendered from a commit missing from CONFIG", () => {
     const bench = withHead();
-    bench.feed(batch("rw", "web-1", { inputs: { ...inputsAt(1), commitId: fromHex("ab") } }));
+    bench.feed(batch("rw", { inputs: { ...inputsAt(1), commitId: fromHex("ab") } }));
     bench.hello();
     expect(bench.pushes()).toEqual([]);
     expect(bench.status().detail).toContain("has not yet read");
@@ -263,7 +263,7 @@ describe("the gateway withholds policy", () => {
 
   it("until its CONFIG reader has caught up", () => {
     const bench = withHead();
-    bench.feed(batch("rw", "web-1", { inputs: inputsAt(2) }));
+    bench.feed(batch("rw", { inputs: inputsAt(2) }));
     bench.hello();
     expect(bench.pushes()).toEqual([]);
     bench.feed(commit("rw", 2));
@@ -282,7 +282,7 @@ describe("the gateway withholds policy", () => {
     bench.feed(commit("rw", 2));
     bench.hello("web-1", { ...claim(B, 1), inputs: inputsAt(2) });
     expect(bench.state()).toBe(AgentState.HELD);
-    bench.feed(batch("rw", "web-1", { inputs: inputsAt(2) }));
+    bench.feed(batch("rw", { inputs: inputsAt(2) }));
     expect(bench.all("read-last").some(({ stream }) => stream === "VERSIONS")).toBe(true);
   });
 
@@ -293,7 +293,7 @@ describe("the gateway withholds policy", () => {
     "from an agent only if its REGISTRY is another incarnation (here: %s)",
     (_what, registryTimeUnixMs, held) => {
       const bench = withHead();
-      bench.feed(batch("rw", "web-1", { inputs: inputsAt(1, 40) }));
+      bench.feed(batch("rw", { inputs: inputsAt(1, 40) }));
       const owner = { subject: bench.names.registryOwner(0), sequence: 24, timeUnixMs: 60_000 };
       bench.record("REGISTRY", owner);
       bench.hello("web-1", { ...claim(A, 1), inputs: { ...inputsAt(1, 30), registryTimeUnixMs } });
@@ -321,7 +321,7 @@ describe("the gateway withholds policy", () => {
     };
     for (let sequence = 2; sequence <= 26; sequence += 1) register(sequence);
     takeOver(0, 27, 1, 5000);
-    bench.feed(batch("rw", "web-1", { inputs: inputsAt(1, 40) }));
+    bench.feed(batch("rw", { inputs: inputsAt(1, 40) }));
     const registryTakeover = create(TakeoverSchema, { partition: 1, revision: 28n, id: 7 });
     const inputs = { ...inputsAt(1, 30), registryTimeUnixMs: 7000n, registryTakeover };
     bench.hello("web-1", { ...claim(A, 1), inputs });
@@ -347,7 +347,7 @@ describe("the gateway withholds policy", () => {
 
   it("from the agent of a removed workload", () => {
     const bench = synced();
-    bench.feed(batch("rw", "web-1", { tombstones: [{ workload: "web-1", version: 1n }] }));
+    bench.feed(batch("rw", { tombstones: [{ workload: "web-1", version: 1n }] }));
     expect(bench.state()).toBe(AgentState.REMOVED);
     expect(bench.pushes()).toHaveLength(1);
     step(bench, 1, 2, [empty(), B]);

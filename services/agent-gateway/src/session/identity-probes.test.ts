@@ -39,7 +39,7 @@ class Fleet {
       commit("rw", 1),
       registered("rw", "web-1"),
       ...stored("rw", A),
-      epoch("rw", "web-1", 1n, { inputs: inputsAt(1) }),
+      epoch("rw", 1n, { inputs: inputsAt(1) }),
       advance("rw", "web-1", undefined, { version: 1, policy: A }),
     ].map((entry): Effect => ({ kind: "append", tag: "written", ...entry }));
     this.bus.spawn("writer", {

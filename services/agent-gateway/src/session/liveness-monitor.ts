@@ -99,7 +99,7 @@ export class LivenessMonitor {
       if (monotonicMs - presence.seenMs > patienceMs) {
         outbox.count("ringwall_sessions_dead_total");
         // A workload that has a policy stays listed as offline. Any other is forgotten.
-        if (this.#logs.partition(agent.partition).heads.get(agent.workload)?.digest) {
+        if (this.#logs.versions.heads.get(agent.workload)?.digest) {
           table.markOffline(session);
         } else {
           table.forget(agent.workload);

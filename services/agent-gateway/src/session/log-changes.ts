@@ -1,10 +1,9 @@
 import { childTrace, type StoredRecord } from "@ringwall/actor";
-import { type Advance, type AppliedVersionRecord, HEADER } from "@ringwall/streams";
+import { type Advance, HEADER, type VersionChange } from "@ringwall/streams";
 import { DirectiveKind, toHex } from "@ringwall/wire";
 import type { GatewayContext } from "../context.ts";
 import type { OtherGateways } from "../gateways/other-gateways.ts";
 import type { Logs } from "../logs/logs.ts";
-import type { Partition } from "../logs/partition.ts";
 import type { StatusIndex } from "../status/status-index.ts";
 import type { VersionEvents } from "../watch/version-events.ts";
 import type { Sessions } from "./sessions.ts";
@@ -92,23 +91,19 @@ export class LogChanges {
     downs.requestReconnectAll(table.sessions, "the registry lost the agent's inventory report");
   }
 
-  /** Handles a VERSIONS record that has been applied to its partition. */
-  onVersionRecord(record: StoredRecord, taken: AppliedVersionRecord<Partition>): void {
+  /** Handles a VERSIONS record. `change` is undefined if the log has ignored it. */
+  onVersionRecord(record: StoredRecord, change: VersionChange | undefined): void {
     this.#deps.events.reached(record.sequence);
-    this.#applyChange(record, taken);
+    if (change !== undefined) this.#applyChange(record, change);
     this.#deps.others.guestMarks.onRecord();
   }
 
-  #applyChange(
-    record: StoredRecord,
-    { partition, log, change }: AppliedVersionRecord<Partition>,
-  ): void {
-    const { table, guests, reconciler, queue, events, gatherer, handover, index } = this.#deps;
-    if (change === undefined) return;
+  #applyChange(record: StoredRecord, change: VersionChange): void {
+    const { logs, table, guests, reconciler, queue, events, gatherer, handover, index } =
+      this.#deps;
+    const log = logs.versions;
     if (change.all) index.invalidate();
-    gatherer.onVersionRecord(partition);
-    handover.onRendered(partition);
-    const trace = this.#trace(record, partition, log);
+    const trace = this.#trace(record);
     for (const advance of change.advances) {
       events.addAdvance(advance, log.epoch);
       this.#advance(advance, trace);
@@ -120,14 +115,14 @@ export class LogChanges {
       member.status.endTicket();
       queue.add(member);
     }
-    const affected = change.all
-      ? [...table.sessions, ...guests.listed.values()]
-      : reconciler.blockedIn(partition);
-    for (const member of affected) {
-      if (member.agent.partition !== partition) continue;
-      if (change.all) member.status.endTicket();
+    for (const member of change.all ? [...table.sessions, ...guests.listed.values()] : []) {
+      member.status.endTicket();
       queue.add(member);
     }
+    if (log.isBatchOpen) return;
+    gatherer.onBatch();
+    handover.onRendered();
+    queue.addAll(reconciler.blocked);
   }
 
   #advance(advance: Advance, trace: ChangeTrace): void {
@@ -150,15 +145,15 @@ export class LogChanges {
     queue.add(member);
   }
 
-  #trace(record: StoredRecord, partition: number, log: Partition): ChangeTrace {
+  #trace(record: StoredRecord): ChangeTrace {
     const { context, logs } = this.#deps;
+    const log = logs.versions;
     const { monotonicMs, wallMs, random } = context.moment();
     const parent = record.headers[HEADER.trace];
     return {
       parent,
       trace: parent === undefined ? undefined : childTrace(parent, random),
       commit: parent === undefined ? "" : toHex(log.inputs?.commitId ?? NO_BYTES),
-      partition,
       sequence: record.sequence,
       sinceMs: monotonicMs,
       seenUnixMs: wallMs,

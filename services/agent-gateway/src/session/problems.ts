@@ -1,6 +1,6 @@
 /** Shows in STATUS what fails on a host although its policy is installed. */
 import { attempt, EffectFailed, readLast, type Task } from "@ringwall/actor";
-import { readWorkload } from "@ringwall/streams";
+import { partitionOf, readWorkload } from "@ringwall/streams";
 import {
   type NameProblem,
   PROBLEM_REASONS,
@@ -32,7 +32,7 @@ export function showHostProblems(
 
 /** A node that requires the NRI plugin needs no boot gate. Its agent cannot know that, but its record does. */
 function* readPluginLabel({ names }: GatewayContext, { agent, status }: Member): Task<void> {
-  const subject = names.registryWorkload(agent.partition, agent.workload);
+  const subject = names.registryWorkload(partitionOf(agent.workload), agent.workload);
   const stored = yield* attempt(readLast("REGISTRY", subject));
   if (stored instanceof EffectFailed) return;
   const record = stored && readWorkload(agent.workload, stored);

@@ -1,6 +1,6 @@
 import { childTrace } from "@ringwall/actor";
 import { schemaLevelOf } from "@ringwall/rendered";
-import { ALL_PARTITIONS, type CommitPosition, isStillEnforced } from "@ringwall/streams";
+import { type CommitPosition, isStillEnforced } from "@ringwall/streams";
 import { AgentState, EnforcementMode, type Inputs, StatusReason } from "@ringwall/wire";
 import type { Body } from "../content/body.ts";
 import type { BodyCache } from "../content/body-cache.ts";
@@ -60,8 +60,7 @@ export class Reconciler {
   readonly #deps: ReconcilerDeps;
   /** Members that are waiting for a body to load, by digest. */
   readonly #awaiting = new Map<string, Set<Member>>();
-  /** By partition. */
-  readonly #blocked = ALL_PARTITIONS.map(() => new Set<Member>());
+  readonly #blocked = new Set<Member>();
   readonly #deadline: ConfirmDeadline;
   /** Monotonic time at which each session was last asked to reconnect. */
   readonly #reconnectedMs = new WeakMap<Session, number>();
@@ -74,11 +73,7 @@ export class Reconciler {
 
   /** Members that are waiting for an external change, or for a retry delay to pass. */
   get blocked(): readonly Member[] {
-    return this.#blocked.flatMap((members) => [...members]);
-  }
-
-  blockedIn(partition: number): Iterable<Member> {
-    return this.#blocked[partition] ?? [];
+    return [...this.#blocked];
   }
 
   /** True after `stop`. */
@@ -110,7 +105,7 @@ export class Reconciler {
 
   /** Forgets what a member is waiting for. Its pending pushes can still be acknowledged. */
   stopWaiting(member: Member): void {
-    this.#blocked[member.agent.partition]?.delete(member);
+    this.#blocked.delete(member);
     this.#deps.traces.unassign(member);
     for (const [digest, members] of this.#awaiting) {
       members.delete(member);
@@ -139,11 +134,11 @@ export class Reconciler {
     const { logs, traces, bodies, conflicts } = this.#deps;
     const { sync, status } = member;
     const decision = decideAction(member, logs);
-    this.#blocked[member.agent.partition]?.delete(member);
+    this.#blocked.delete(member);
     switch (decision.kind) {
       case "silent":
         if (sync.pending.length === 0 && decision.state !== AgentState.DEGRADED) {
-          this.#blocked[member.agent.partition]?.add(member);
+          this.#blocked.add(member);
         }
         status.setState(decision.state, decision.detail, decision.reason);
         return undefined;
@@ -191,26 +186,26 @@ export class Reconciler {
   /** Holds back a due push, and has the member evaluated again later. */
   withhold(member: Member, detail: string): void {
     this.#showHead(member, AgentState.PENDING, detail);
-    this.#blocked[member.agent.partition]?.add(member);
+    this.#blocked.add(member);
   }
 
   /** Records a pending push. The caller must send it in this step, or queue it for chunks. */
   track(
     member: Member,
     sent: Pick<PendingPush, "seq" | "head" | "kind" | "enforces">,
-    inputs: Inputs | undefined = this.#deps.logs.partition(member.agent.partition).inputs,
+    inputs: Inputs | undefined = this.#deps.logs.versions.inputs,
   ): PendingPush {
     const { context, logs, traces } = this.#deps;
     const { monotonicMs, random } = context.moment();
     const due = traces.send(member);
     // The guests of one push share a span.
     const trace = member.link === undefined ? due?.change.trace : undefined;
-    const { reached, refused } = logs.partition(member.agent.partition);
+    const { lastBatch, refused } = logs.versions;
     const push: PendingPush = {
       seq: sent.seq,
       head: sent.head,
       inputs,
-      reached: refused.has(member.agent.workload) ? undefined : reached,
+      reached: refused.has(member.agent.workload) ? undefined : lastBatch,
       kind: sent.kind,
       enforces: sent.enforces,
       sentMs: monotonicMs,
@@ -257,7 +252,7 @@ export class Reconciler {
     if (body === undefined) {
       this.#await(member, head.digest);
     } else if (context.moment().monotonicMs < sync.retryAtMs) {
-      this.#blocked[member.agent.partition]?.add(member);
+      this.#blocked.add(member);
     } else if (sync.pending.length < window && !sync.isSending) {
       if (sync.refusals.get(head.digest) !== "tried") return { head, body, as };
       this.#forceReconnect(member);
@@ -343,7 +338,7 @@ export class Reconciler {
     const { monotonicMs } = context.moment();
     const link = member.link ?? member;
     member.sync.suspendUntil(monotonicMs + RECONNECT_DELAY_MS);
-    this.#blocked[member.agent.partition]?.add(member);
+    this.#blocked.add(member);
     const lastMs = this.#reconnectedMs.get(link) ?? Number.NEGATIVE_INFINITY;
     if (monotonicMs - lastMs < RECONNECT_DELAY_MS) return;
     this.#reconnectedMs.set(link, monotonicMs);
@@ -366,7 +361,7 @@ export class Reconciler {
 
   #block(member: Member, detail: string): void {
     member.status.setState(AgentState.PENDING, detail);
-    this.#blocked[member.agent.partition]?.add(member);
+    this.#blocked.add(member);
   }
 
   #await(member: Member, digest: string): void {
@@ -376,7 +371,7 @@ export class Reconciler {
   }
 
   #showHead({ agent, status }: Member, state: AgentState, detail: string): void {
-    const refused = this.#deps.logs.partition(agent.partition).refused.get(agent.workload);
+    const refused = this.#deps.logs.versions.refused.get(agent.workload);
     if (refused === undefined) {
       status.setState(state, detail);
     } else {

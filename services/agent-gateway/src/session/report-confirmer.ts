@@ -21,7 +21,7 @@ interface Request {
   readonly id: number;
   /** The REGISTRY revision that contains the report. */
   readonly revision: bigint;
-  /** Once every partition has the revision: the hosts that were behind then, with their versions. */
+  /** Once the revision is rendered: the hosts that were behind then, with their versions. */
   awaited?: Map<string, number>;
 }
 
@@ -64,16 +64,13 @@ export class ReportConfirmer {
   #hasArrived(request: Request): boolean {
     const { logs, states, index } = this.#deps;
     if (logs.loading !== "" || logs.held !== "") return false;
-    const isRendered = logs.partitions.every(
-      ({ reached }) =>
-        reached?.generation === logs.config.generation &&
-        reached.registryRevision >= request.revision,
-    );
+    const { reached, heads } = logs.versions;
+    const isRendered =
+      reached?.generation === logs.config.generation &&
+      reached.registryRevision >= request.revision;
     if (!isRendered) return false;
     const behind = index.hostsBehind();
-    request.awaited ??= new Map(
-      Array.from(behind, (id) => [id, states.partition(id).heads.get(id)?.version ?? 0]),
-    );
+    request.awaited ??= new Map(Array.from(behind, (id) => [id, heads.get(id)?.version ?? 0]));
     for (const [id, version] of request.awaited) {
       if (!behind.has(id) || states.of(id).ackedVersion >= version) request.awaited.delete(id);
     }

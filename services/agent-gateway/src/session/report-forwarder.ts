@@ -2,6 +2,7 @@ import { fromBinary, toBinary } from "@bufbuild/protobuf";
 import { attempt, EffectFailed, pause, type Task, TaskQueue } from "@ringwall/actor";
 import { backoffMs } from "@ringwall/basics";
 import { callService } from "@ringwall/bus";
+import { partitionOf } from "@ringwall/streams";
 import {
   type InventoryReport,
   InventoryReportSchema,
@@ -146,7 +147,8 @@ export class ReportForwarder {
 
   *#request({ member, inventory, namespace, registered }: Report): Task<Answer> {
     const { names } = this.#context;
-    const { workload, partition } = member.agent;
+    const { workload } = member.agent;
+    const partition = partitionOf(workload);
     const { addresses, services, annotations, outbounds, attributes, draining } = inventory;
     const profile = member.link === undefined ? member.agent.profile : undefined;
     const report = {

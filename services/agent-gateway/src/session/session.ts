@@ -9,7 +9,6 @@ interface Agent {
   /** The public key that the agent authenticated with. */
   readonly key: string;
   readonly workload: string;
-  readonly partition: number;
   readonly session: number;
   readonly nonce: bigint;
   readonly profile: Profile;
@@ -37,7 +36,7 @@ export interface Session extends MemberState {
 
 /**
  * A workload that another workload's agent enforces. It shares the link's `presence`. Its `agent`
- * has its own workload and partition, and its session number only ranks its rows in STATUS.
+ * has its own workload, and its session number only ranks its rows in STATUS.
  */
 export interface Guest extends MemberState {
   /** The host's session, which carries all messages about the guest. */

@@ -6,7 +6,6 @@ export interface ChangeTrace {
   readonly trace: string | undefined;
   /** The record's commit id in hex; empty if there is none. */
   readonly commit: string;
-  readonly partition: number;
   readonly sequence: number;
   /** Monotonic and wall-clock time at which the gateway read the record. */
   readonly sinceMs: number;

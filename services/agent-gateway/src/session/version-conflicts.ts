@@ -1,4 +1,4 @@
-import { attempt, EffectFailed, readLast, type Task } from "@ringwall/actor";
+import { attempt, EffectFailed, parallel, readLast, type Task } from "@ringwall/actor";
 import { DONE, failure, type Result } from "@ringwall/basics";
 import { callService } from "@ringwall/bus";
 import { fromHex } from "@ringwall/wire";
@@ -8,6 +8,9 @@ import type { Member } from "./session.ts";
 
 const RETRY_MS = 5000;
 
+/** A version-keeper settles the claims that arrive together in one record. */
+const CONCURRENT_CLAIMS = 256;
+
 interface Answer {
   readonly result: Result;
   /** Monotonic time before which the request is not repeated. */
@@ -16,15 +19,15 @@ interface Answer {
 
 /**
  * Reports agents whose version contradicts the log to the version-keepers, which resolve the
- * conflict by continuing above that version. First reads the partition's last record from the
+ * conflict by continuing above that version. First reads the log's last record from the
  * stream's leader, so that a lagging reader is not mistaken for a conflict.
  */
 export class VersionConflicts {
   readonly #context: GatewayContext;
   readonly #logs: Logs;
   readonly #reconcile: (member: Member) => void;
-  /** Sessions with a conflict in progress, by partition. Each partition handles one at a time. */
-  readonly #open = new Map<number, Set<Member>>();
+  /** The members with a conflict in progress. */
+  readonly #open = new Set<Member>();
   readonly #answers = new WeakMap<Member, Answer>();
 
   /** `reconcile` is called for a member when its request to a version-keeper has finished. */
@@ -41,32 +44,33 @@ export class VersionConflicts {
   resolve(member: Member): Result | undefined {
     const answer = this.#answers.get(member);
     if (answer === undefined || this.#context.moment().monotonicMs >= answer.untilMs) {
-      const { partition } = member.agent;
-      const isOpen = this.#open.has(partition);
-      const conflicts = this.#open.get(partition) ?? new Set();
-      this.#open.set(partition, conflicts.add(member));
-      if (!isOpen) this.#context.tasks.start(this.#resolveAll(partition, conflicts));
+      const isIdle = this.#open.size === 0;
+      this.#open.add(member);
+      if (isIdle) this.#context.tasks.start(this.#resolveAll());
     }
     return answer?.result;
   }
 
-  *#resolveAll(partition: number, conflicts: ReadonlySet<Member>): Task<void> {
-    const last = yield* attempt(readLast("VERSIONS", this.#context.names.version(partition)));
+  *#resolveAll(): Task<void> {
+    const { tasks, names } = this.#context;
+    const last = yield* attempt(readLast("VERSIONS", names.versions));
     // A lagging reader will catch up, and the sessions are re-evaluated when it does.
-    const isBehind = (sequence: number) => sequence > this.#logs.partition(partition).lastSequence;
-    if (!(last instanceof EffectFailed) && !isBehind(last?.sequence ?? 0)) {
-      for (const member of conflicts) {
-        if (!member.presence.isOpen) continue;
-        const result = yield* this.#sendClaim(member);
-        const untilMs = this.#context.moment().monotonicMs + RETRY_MS;
-        this.#answers.set(member, { result, untilMs });
-        this.#reconcile(member);
-      }
-    }
-    this.#open.delete(partition);
+    const isCurrent =
+      !(last instanceof EffectFailed) && (last?.sequence ?? 0) <= this.#logs.versions.lastSequence;
+    const members = [...this.#open];
+    if (isCurrent) yield* parallel(tasks, members, CONCURRENT_CLAIMS, (each) => this.#settle(each));
+    for (const member of members) this.#open.delete(member);
+    if (this.#open.size > 0) tasks.start(this.#resolveAll());
   }
 
-  /** Sends the agent's version to the partition's version-keeper. */
+  *#settle(member: Member): Task<void> {
+    if (!member.presence.isOpen) return;
+    const result = yield* this.#sendClaim(member);
+    this.#answers.set(member, { result, untilMs: this.#context.moment().monotonicMs + RETRY_MS });
+    this.#reconcile(member);
+  }
+
+  /** Sends the agent's version to the version-keeper that writes the log. */
   *#sendClaim({ agent, sync }: Member): Task<Result> {
     const { names, outbox } = this.#context;
     const { epoch, version, digest } = sync.has;
@@ -77,8 +81,7 @@ export class VersionConflicts {
       digest: digest === "" ? new Uint8Array(32) : fromHex(digest),
       ...(sync.inputs && { inputs: sync.inputs }),
     };
-    const { partition } = agent;
-    const answer = yield* attempt(callService(names, "version.claim", claim, { partition }));
+    const answer = yield* attempt(callService(names, "version.claim", claim));
     if (answer instanceof EffectFailed) return failure("no version-keeper responded");
     const { error, moved } = answer;
     const result = error === undefined ? (moved ? "moved" : "fits") : "refused";

@@ -32,7 +32,7 @@ export class Absences {
     if (state !== AgentState.OFFLINE || !isHost) return Absence.UNSPECIFIED;
     if (!this.#states.missesAgent(workload, state)) return Absence.EXPECTED;
     const digests = [workload, ...this.#logs.registry.guests.of(workload)].flatMap(
-      (id) => this.#states.partition(id).heads.get(id)?.digest || [],
+      (id) => this.#logs.versions.heads.get(id)?.digest || [],
     );
     const isEnforced = (digest: string) => this.#bodies.modeOf(digest) === EnforcementMode.ENFORCED;
     if (digests.some(isEnforced)) return Absence.MAY_BE_ENFORCED;

@@ -1,5 +1,5 @@
 import { WIDE_SETS_ID } from "@ringwall/rendered";
-import { partitionOf, type StatusRow } from "@ringwall/streams";
+import type { StatusRow } from "@ringwall/streams";
 import {
   AgentState,
   encodeReason,
@@ -15,10 +15,9 @@ import type { OtherGateways } from "../gateways/other-gateways.ts";
 import type { GuestTable } from "../guests/guest-table.ts";
 import { hasWideSets, namesWideSets } from "../guests/wide-delivery.ts";
 import type { Logs } from "../logs/logs.ts";
-import type { Partition } from "../logs/partition.ts";
 import type { Member } from "../session/session.ts";
 import type { SessionTable } from "../session/session-table.ts";
-import type { HeadLookup, HeadView } from "./head-view.ts";
+import type { HeadLookup } from "./head-view.ts";
 import { ackedOf, modeOf, offlineStatus, statusOf } from "./rows.ts";
 
 const OFFLINE = { state: AgentState.OFFLINE, ...encodeReason(StatusReason.OTHER, "no heartbeat") };
@@ -55,16 +54,6 @@ export class DeliveryStates {
     this.#deps = deps;
   }
 
-  #head(workload: string): HeadView {
-    return this.#deps.heads(workload, partitionOf(workload));
-  }
-
-  partition(workload: string): Partition {
-    const { logs, table, guests } = this.#deps;
-    const member = guests.listed.get(workload) ?? table.last(workload);
-    return logs.partition(member?.agent.partition ?? partitionOf(workload));
-  }
-
   of(workload: string): DeliveryState {
     const session = this.#session(workload);
     if (session !== undefined) {
@@ -94,13 +83,9 @@ export class DeliveryStates {
     const entry = this.#entry(workload);
     if (entry === undefined || entry.host === "") return false;
     const held = others.guestMarks.wideSetsOf(workload, entry);
-    const { wideList } = this.partition(workload);
+    const { wideList } = logs.versions;
     if (held === undefined) return wideList !== undefined;
-    // A mark has the sets of guests in other partitions too, whose renderer may have chosen others.
-    const isCurrent = (fingerprint: string) =>
-      wideList?.matches(fingerprint) ??
-      logs.partitions.some((each) => each.wideList?.matches(fingerprint));
-    return !splitFingerprints(held).every(isCurrent);
+    return !splitFingerprints(held).every((fingerprint) => wideList?.matches(fingerprint));
   }
 
   /** The workloads that other gateways list. */
@@ -114,7 +99,7 @@ export class DeliveryStates {
     if (member !== undefined) return member.link !== undefined && namesWideSets(member);
     const entry = this.#entry(workload);
     if (entry === undefined || entry.host === "") return false;
-    return entry.wideSets !== "" || this.partition(workload).wideList !== undefined;
+    return entry.wideSets !== "" || this.#deps.logs.versions.wideList !== undefined;
   }
 
   #stateWithSets(workload: string, state: AgentState): AgentState {
@@ -147,7 +132,7 @@ export class DeliveryStates {
   failsToEnforce(workload: string): boolean {
     const member = this.#session(workload);
     if (member === undefined) return this.#entry(workload)?.failsToEnforce === true;
-    return failsToEnforce(member.agent.profile.facts, modeOf(member, this.#head(workload)));
+    return failsToEnforce(member.agent.profile.facts, modeOf(member, this.#deps.heads(workload)));
   }
 
   /** True for an offline host that has a key. No agent is expected on the others. */
@@ -164,7 +149,7 @@ export class DeliveryStates {
 
   status(workload: string): WorkloadStatus {
     const { context, others } = this.#deps;
-    const head = this.#head(workload);
+    const head = this.#deps.heads(workload);
     const session = this.#session(workload);
     if (session !== undefined) {
       const status = statusOf(session, context.instance, this.#deps.heads);
@@ -213,7 +198,7 @@ export class DeliveryStates {
   isListed(workload: string, state: AgentState): boolean {
     if (workload === WIDE_SETS_ID || this.#deps.logs.registry.isOnHostNetwork(workload))
       return false;
-    return state !== AgentState.OFFLINE || this.#head(workload).version > 0;
+    return state !== AgentState.OFFLINE || this.#deps.heads(workload).version > 0;
   }
 
   /**
@@ -221,7 +206,7 @@ export class DeliveryStates {
    * runs an unknown one.
    */
   isAlwaysAffected(workload: string, state: AgentState): boolean {
-    const { heads, refused } = this.partition(workload);
+    const { heads, refused } = this.#deps.logs.versions;
     if (UNKNOWN_POLICY_STATES.has(state) && !heads.has(workload)) return true;
     return refused.has(workload) && !this.#deps.logs.registry.isOnHostNetwork(workload);
   }
@@ -230,10 +215,9 @@ export class DeliveryStates {
   all(): Set<string> {
     const { logs, table, guests, others } = this.#deps;
     const ids = new Set([...table.workloads, ...guests.listed.keys()]);
-    for (const { heads, refused } of logs.partitions) {
-      for (const [workload, { digest }] of heads) if (digest !== "") ids.add(workload);
-      for (const workload of refused.keys()) ids.add(workload);
-    }
+    const { heads, refused } = logs.versions;
+    for (const [workload, { digest }] of heads) if (digest !== "") ids.add(workload);
+    for (const workload of refused.keys()) ids.add(workload);
     for (const workload of others.workloads) ids.add(workload);
     return ids;
   }

@@ -118,7 +118,7 @@ export class GuestMarkTracker implements Listing {
   noteApplied(guest: Guest, pushedAt: RecordPosition, nowMs: number): boolean {
     const { agent, sync, status } = guest;
     const isSynced = this.#hasHead(guest);
-    const head = this.#logs.partition(agent.partition).heads.get(agent.workload);
+    const head = this.#logs.versions.heads.get(agent.workload);
     const isOvertaken =
       (head?.sequence ?? 0) > pushedAt.sequence || !hasWideSets(guest, this.#logs);
     if (!this.#behind.has(guest) || sync.refusals.size > 0 || !(isSynced || isOvertaken)) {
@@ -165,13 +165,15 @@ export class GuestMarkTracker implements Listing {
   /** True if the guest has its head and its record, and nothing is to be said about either. */
   #hasHead(guest: Guest): boolean {
     const { agent, sync, status } = guest;
-    const { heads, epoch, blocked, refused } = this.#logs.partition(agent.partition);
+    const { versions } = this.#logs;
+    const { heads, epoch, blocked } = versions;
     const head = heads.get(agent.workload);
     const { has } = sync;
     if (has.epoch !== epoch || has.version !== head?.version || has.digest !== head.digest) {
       return false;
     }
-    const isPlain = blocked === "" && status.reportProblem === "" && !refused.has(agent.workload);
+    const isPlain =
+      blocked === "" && status.reportProblem === "" && !versions.isOutdated(agent.workload);
     return isPlain && hasRecord(guest, this.#logs) && hasWideSets(guest, this.#logs);
   }
 

@@ -11,12 +11,12 @@ export interface HeadView {
 }
 
 /** Looks up a workload's head. */
-export type HeadLookup = (workload: string, partition: number) => HeadView;
+export type HeadLookup = (workload: string) => HeadView;
 
 /** Returns a head lookup over the logs. The mode is UNSPECIFIED until the body has been loaded. */
 export function createHeadLookup(logs: Logs, bodies: BodyCache): HeadLookup {
-  return (workload, partition) => {
-    const { epoch, heads } = logs.partition(partition);
+  return (workload) => {
+    const { epoch, heads } = logs.versions;
     const { version, digest } = heads.get(workload) ?? { version: 0, digest: "" };
     return { epoch, version: digest === "" ? 0 : version, mode: bodies.modeOf(digest) };
   };

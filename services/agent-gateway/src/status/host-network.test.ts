@@ -6,7 +6,7 @@ import { A, synced } from "../testing/scenes.ts";
 it("a host-network pod is not listed as offline and does not delay convergence", () => {
   const bench = synced();
   const pod = "kube-system_proxy";
-  bench.feed(epoch("rw", pod, 1n, { inputs: inputsAt(1) }));
+  bench.feed(epoch("rw", 1n, { inputs: inputsAt(1) }));
   bench.feed(advance("rw", pod, undefined, { version: 1, policy: A }));
   bench.feed({ ...registered("rw", pod), headers: { [HEADER.hostNetwork]: "1" } });
   expect(bench.list({}).workloads.map(({ workload }) => workload)).toEqual(["web-1"]);

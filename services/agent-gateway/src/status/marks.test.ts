@@ -183,7 +183,7 @@ describe("another gateway", () => {
     const heads = [{ workload: POD, version: 1n, digest: fromHex(bodyDigest(A)) }];
     loseGuestLog(pair);
     pair.both(({ bench, revision }) =>
-      bench.feed(epoch("rw", POD, 2n, { inputs: inputsAt(1, revision), heads })),
+      bench.feed(epoch("rw", 2n, { inputs: inputsAt(1, revision), heads })),
     );
     pair.run(12);
     expect(other.bench.state(POD)).toBe(PENDING);
@@ -258,7 +258,7 @@ describe("a guest gets a row", () => {
   it("for each version once its gateway has met a record that it cannot read", () => {
     const pair = syncedFleet();
     const payload = Uint8Array.of(0xff);
-    pair.both(({ bench }) => bench.feed({ ...epoch("rw", POD, 2n), payload }));
+    pair.both(({ bench }) => bench.feed({ ...epoch("rw", 2n), payload }));
     pair.run(1);
     pair.written = [];
     commitChange(pair, [POD]);

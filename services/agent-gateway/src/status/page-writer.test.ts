@@ -13,7 +13,7 @@ import { SessionStatus } from "./session-status.ts";
 const HEAD = { epoch: 1n, version: 1, mode: 1 } as const;
 
 function session(workload: string): Session {
-  const agent = { key: "", workload, partition: 0, session: 1, nonce: 1n };
+  const agent = { key: "", workload, session: 1, nonce: 1n };
   const has = { epoch: 1n, version: 1, digest: "" };
   const start = { inputs: undefined, enforces: false, isPlaceLost: false, refusals: NO_REFUSALS };
   const presence = new Presence({ monotonicMs: 0, wallMs: 0, random: () => 0 });

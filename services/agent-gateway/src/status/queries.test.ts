@@ -11,7 +11,7 @@ const { OFFLINE, SYNCED } = AgentState;
 function withTwoOffline() {
   const bench = synced();
   for (const id of ["web-2", "web-3"]) {
-    bench.feed(epoch("rw", id, 1n, { inputs: inputsAt(1) }));
+    bench.feed(epoch("rw", 1n, { inputs: inputsAt(1) }));
     bench.feed(advance("rw", id, undefined, { version: 1, policy: A }));
   }
   return bench;

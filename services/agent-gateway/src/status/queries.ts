@@ -47,7 +47,7 @@ export class StatusQueries {
   *list(request: ListStatusRequest, reply: (answer: ListStatusResponse) => void): Task<void> {
     for (let pauses = 0; ; pauses += 1) {
       const absences = this.#createAbsences();
-      const digests = new WholeDigests(this.#deps.states, this.#deps.bodies);
+      const digests = new WholeDigests(this.#deps.logs, this.#deps.states, this.#deps.bodies);
       const answer = this.#list(request, absences, digests);
       const isLoading = digests.isLoading || (request.missingAgents && absences.isLoading);
       if (!isLoading || pauses === LOAD_PAUSES) return reply(answer);
@@ -81,7 +81,7 @@ export class StatusQueries {
   }
 
   /**
-   * Reports a commit's progress. It is rendered once every partition's inputs include it, and
+   * Reports a commit's progress. It is rendered once the log has reached it, and
    * converged once every workload that it changed has also acknowledged the new policy. Sequence 0
    * checks all workloads against their current heads, as does a commit too old for its changes to
    * be known.
@@ -91,21 +91,18 @@ export class StatusQueries {
     const { logs, index } = this.#deps;
     const { generation, head } = logs.config;
     const sequence = configSequence === 0n ? BigInt(head?.sequence ?? 0) : configSequence;
-    const reached = logs.partitions.map((partition) => partition.reached);
-    const revisions = reached.map((inputs) => inputs?.registryRevision ?? 0n);
-    const hasRevision = revisions.every((revision) => revision >= request.registryRevision);
+    const { reached, lastBatch, wideList } = logs.versions;
+    const hasRevision = (reached?.registryRevision ?? 0n) >= request.registryRevision;
     if (!hasRevision) this.#requestReport(request.registryRevision);
     // Wide sets change without new versions, so guests lack them only once the gateway has read them.
     const hasWideSets =
-      request.registryRevision === 0n ||
-      logs.partitions.every((each) => (each.wideList?.digest ?? "") === wideSetsOf(each.reached));
+      request.registryRevision === 0n || (wideList?.digest ?? "") === wideSetsOf(lastBatch);
     const rendered =
       hasRevision &&
       hasWideSets &&
       generation >= request.generation &&
-      reached.every(
-        (inputs) => inputs?.generation === generation && inputs.configSequence >= sequence,
-      );
+      reached?.generation === generation &&
+      reached.configSequence >= sequence;
     const rollout = index.rollout(configSequence);
     const progress = request.notEnforcing
       ? rollout.notEnforcing(index.notEnforcing.after("", Number.POSITIVE_INFINITY), after)
@@ -115,7 +112,7 @@ export class StatusQueries {
       rendered,
       heldReason: logs.held,
       converged: rendered && progress.acked === progress.agents && logs.held === "",
-      registryRevision: BigInt(Math.max(0, ...revisions.map(Number))),
+      registryRevision: lastBatch?.registryRevision ?? 0n,
     });
   }
 

@@ -2,7 +2,6 @@ import { SortedIds } from "@ringwall/basics";
 import { WIDE_SETS_ID } from "@ringwall/rendered";
 import { AgentState, type MissingAgent, StatusReason } from "@ringwall/wire";
 import type { Logs } from "../logs/logs.ts";
-import type { Partition } from "../logs/partition.ts";
 import type { DeliveryState, DeliveryStates } from "./delivery-states.ts";
 import { Tally } from "./tally.ts";
 
@@ -37,15 +36,15 @@ export class Rollout {
   readonly #hostsBehind = new Set<string>();
   /** Workloads to update before the next answer. */
   readonly #touched = new Set<string>();
-  /** For each partition, the map whose keys were taken as the affected workloads. */
-  readonly #sources = new Map<Partition, ReadonlyMap<string, unknown>>();
+  /** The map whose keys were taken as the affected workloads. */
+  #source: ReadonlyMap<string, unknown> | undefined;
 
   constructor(logs: Logs, states: DeliveryStates, sequence: bigint) {
     this.#logs = logs;
     this.#states = states;
     this.#sequence = sequence;
     // The index passes every workload to the rollout of all heads.
-    if (sequence === 0n) for (const each of logs.partitions) this.#sources.set(each, each.heads);
+    if (sequence === 0n) this.#source = logs.versions.heads;
   }
 
   /** Has `update` called for a workload before the next `progress`. */
@@ -67,7 +66,7 @@ export class Rollout {
 
   /** The missing workloads whose own agent is connected and is expected to catch up. */
   get hostsBehind(): ReadonlySet<string> {
-    this.#reviewSources();
+    this.#reviewSource();
     return this.#hostsBehind;
   }
 
@@ -75,7 +74,7 @@ export class Rollout {
   progress(after = ""): RolloutProgress {
     for (const workload of this.#touched) this.update(workload);
     this.#touched.clear();
-    this.#reviewSources();
+    this.#reviewSource();
     const count = (reason: string) => this.#guests.count(reason) + this.#others.count(reason);
     const missing = this.#missing.after(after, MISSING_LIMIT + 1);
     return {
@@ -86,7 +85,7 @@ export class Rollout {
       more: missing.length > MISSING_LIMIT,
       missing: missing.slice(0, MISSING_LIMIT).map((workload) => {
         const delivery = this.#states.of(workload);
-        const detail = this.#states.partition(workload).refused.get(workload) ?? delivery.detail;
+        const detail = this.#logs.versions.refused.get(workload) ?? delivery.detail;
         return { workload, reason: this.#reasonOf(workload, delivery) ?? "", detail };
       }),
     };
@@ -108,19 +107,19 @@ export class Rollout {
     return { ...this.progress(), missing, more: found.length > page.length, hasExamples };
   }
 
-  /** Catches up with the partitions that have learned or forgotten what the commit changed. */
-  #reviewSources(): void {
-    for (const partition of this.#logs.partitions) {
-      const source = this.#changesIn(partition) ?? partition.heads;
-      const former = this.#sources.get(partition);
-      if (source === former) continue;
-      this.#sources.set(partition, source);
-      for (const workload of [...(former?.keys() ?? []), ...source.keys()]) this.update(workload);
-    }
+  /** Catches up once the log has learned or forgotten what the commit changed. */
+  #reviewSource(): void {
+    const [former, source] = [this.#source, this.#changes ?? this.#logs.versions.heads];
+    if (source === former) return;
+    this.#source = source;
+    for (const workload of [...(former?.keys() ?? []), ...source.keys()]) this.update(workload);
+    // The commit may have admitted these, although their first versions came later.
+    for (const host of this.#changes?.keys() ?? [])
+      for (const guest of this.#logs.registry.guests.containersOf(host)) this.update(guest);
   }
 
-  #changesIn({ changes }: Partition): ReadonlyMap<string, number> | undefined {
-    return this.#sequence === 0n ? undefined : changes.of(this.#sequence);
+  get #changes(): ReadonlyMap<string, number> | undefined {
+    return this.#sequence === 0n ? undefined : this.#logs.versions.changes.of(this.#sequence);
   }
 
   /** True for a container guest that was registered after the commit had changed its host's policy. */
@@ -128,20 +127,19 @@ export class Rollout {
     const guest = this.#logs.registry.guests.get(workload);
     if (guest === undefined || guest.project === "") return false;
     const storedUnixMs = this.#logs.config.storedAt(Number(this.#sequence)) ?? Number.NaN;
-    const changes = this.#changesIn(this.#states.partition(guest.host));
-    return guest.placedUnixMs >= storedUnixMs && changes?.has(guest.host) === true;
+    return guest.placedUnixMs >= storedUnixMs && this.#changes?.has(guest.host) === true;
   }
 
   /** Returns undefined if the commit does not affect the workload. */
   #reasonOf(workload: string, delivery: DeliveryState): string | undefined {
     if (workload === WIDE_SETS_ID) return undefined;
-    const partition = this.#states.partition(workload);
+    const { heads, refused } = this.#logs.versions;
     if (this.#states.isAlwaysAffected(workload, delivery.state)) {
-      return partition.refused.has(workload) ? "refused" : missingReason(delivery, 0);
+      return refused.has(workload) ? "refused" : missingReason(delivery, 0);
     }
-    const head = partition.heads.get(workload);
+    const head = heads.get(workload);
     if (!head?.digest || this.#logs.registry.isOnHostNetwork(workload)) return undefined;
-    const changes = this.#changesIn(partition);
+    const changes = this.#changes;
     const version = changes === undefined ? head.version : changes.get(workload);
     if (version === undefined)
       return this.#isAdmittedSince(workload) ? missingReason(delivery, 1) : undefined;

@@ -34,7 +34,7 @@ export function modeOf({ sync, status, link }: Member, head: HeadView): Enforcem
 /** Builds a member's STATUS entry. */
 export function statusOf(member: Member, gateway: string, heads: HeadLookup): WorkloadStatus {
   const { agent, sync, presence, status, link } = member;
-  const head = heads(agent.workload, agent.partition);
+  const head = heads(agent.workload);
   const acked = ackedOf(member);
   const { reason, cause, detail } = status.reasonFields;
   // A plain literal is faster than `create`, which looks up each field by name. This runs for every

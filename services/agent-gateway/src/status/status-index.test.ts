@@ -89,7 +89,7 @@ class Churn {
       scene.bench.convergence(BigInt(sequence));
     });
     this.#render(workloads);
-    for (const id of ALL) this.pair.both((scene) => scene.renderWithout(id));
+    this.pair.both((scene) => scene.renderNothing());
     this.commits.set(
       BigInt(sequence),
       new Map([...this.versions].filter(([id]) => workloads.includes(id))),
@@ -100,7 +100,7 @@ class Churn {
     this.refused.add(workload);
     const refused = [{ workload, reason: "too large" }];
     this.pair.both(({ bench, commit: sequence, revision }) =>
-      bench.feed(batch("rw", workload, { refused, inputs: inputsAt(sequence, revision) })),
+      bench.feed(batch("rw", { refused, inputs: inputsAt(sequence, revision) })),
     );
   }
 }

@@ -76,7 +76,7 @@ export class StatusIndex {
     for (const { rollout } of this.#commits.values()) rollout.touch(guest);
   }
 
-  /** Notes that a partition has other wide sets. The caller notes this gateway's own guests. */
+  /** Notes that the log has other wide sets. The caller notes this gateway's own guests. */
   noteWideSets(): void {
     this.#hasNewSets = true;
   }
@@ -170,7 +170,7 @@ export class StatusIndex {
       this.#evictRollouts();
       while (this.#logs.loading === "" && !this.#update(WORKLOADS_PER_STEP)) {
         yield* yieldToMailbox();
-        // A new epoch invalidates the index once per partition.
+        // A new epoch invalidates the index with each of its records.
         if (this.#changed === "all") break;
       }
     }

@@ -1,6 +1,7 @@
 import { toHex, type WorkloadStatus } from "@ringwall/wire";
 import type { BodyCache } from "../content/body-cache.ts";
 import { objectsOf } from "../content/body-objects.ts";
+import type { Logs } from "../logs/logs.ts";
 import type { DeliveryStates } from "./delivery-states.ts";
 
 const UNKNOWN = new Uint8Array();
@@ -10,12 +11,14 @@ const UNKNOWN = new Uint8Array();
  * wide sets. A client can then compare them with those of `policy.get`, whichever release it is from.
  */
 export class WholeDigests {
+  readonly #logs: Logs;
   readonly #states: DeliveryStates;
   readonly #bodies: BodyCache;
   /** True if a digest was left out, because its body is still on its way. */
   isLoading = false;
 
-  constructor(states: DeliveryStates, bodies: BodyCache) {
+  constructor(logs: Logs, states: DeliveryStates, bodies: BodyCache) {
+    this.#logs = logs;
     this.#states = states;
     this.#bodies = bodies;
   }
@@ -23,7 +26,7 @@ export class WholeDigests {
   /** Returns `ackedDigest`. It is empty if the members that the host holds are not known. */
   of({ workload, ackedDigest }: WorkloadStatus): WorkloadStatus["ackedDigest"] {
     if (ackedDigest.length === 0 || !this.#states.mayNameWideSets(workload)) return ackedDigest;
-    const { heads, wideList } = this.#states.partition(workload);
+    const { heads, wideList } = this.#logs.versions;
     const digest = toHex(ackedDigest);
     if (digest !== heads.get(workload)?.digest) return UNKNOWN;
     const body = this.#bodies.get(digest);

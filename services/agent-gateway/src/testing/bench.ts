@@ -81,7 +81,7 @@ export class Bench {
     bench.feed(commit("rw", 1));
     bench.feed(registered("rw", workload));
     bench.read();
-    bench.feed(epoch("rw", workload, 1n, { inputs: inputsAt(1) }));
+    bench.feed(epoch("rw", 1n, { inputs: inputsAt(1) }));
     bench.effects = [];
     return bench;
   }

@@ -1,6 +1,5 @@
 import { create, toBinary } from "@bufbuild/protobuf";
 import { bodyDigest, canonical, SCHEMA_LEVEL } from "@ringwall/rendered";
-import { partitionOf, UnchangedLog } from "@ringwall/streams";
 import {
   AckStatus,
   type Down,
@@ -15,7 +14,7 @@ import {
 import { GuestScene, HOST } from "./guest-scene.ts";
 import { body, inputsAt } from "./records.ts";
 
-/** The pods of the node. They lie in different partitions. */
+/** The pods of the node. */
 export const CALLERS = ["pod-0", "pod-1"] as const;
 
 export const TICK_MS = 500;
@@ -54,8 +53,10 @@ export class ClusterScene {
   readonly events: LeaseEvent[] = [];
   nowMs = 0;
   isRegistrarUp = true;
-  /** For how long the renderers take to render a change, by pod. Infinity stops one. */
-  readonly renderMs = new Map<string, number>(CALLERS.map((pod) => [pod, 0]));
+  /** For how long the renderer takes to render a change. Infinity stops it. */
+  renderMs = 0;
+  /** The pods that the renderer leaves out of its batches. */
+  readonly waiting = new Set<string>();
   /** The pods that get a policy without routes. */
   readonly unrouted = new Set<string>();
   /** What the agent does with a push. */
@@ -72,7 +73,9 @@ export class ClusterScene {
   /** The streams, as the calls that feed them to a gateway. */
   readonly #history: ((scene: GuestScene) => void)[] = [];
   readonly #revisions: { revision: number; endpoint: number; atMs: number }[] = [];
-  readonly #batches = new Map<string, { endpoint: number; inputs: Inputs }>();
+  /** The endpoint of each pod's head, or undefined while the pod waits. */
+  readonly #heads = new Map<string, number | undefined>();
+  #rendered = 0;
   readonly #endpoints = new Map<string, number>();
   readonly #installed = new Map<string, { head: GuestHead; inputs: Inputs }>();
   #push: { seq: bigint; value: GuestPush } | undefined;
@@ -174,25 +177,24 @@ export class ClusterScene {
   }
 
   #render(): void {
-    const { bench } = this.#scene;
-    for (const [pod, delayMs] of this.renderMs) {
-      const read = this.#revisions.findLast(({ atMs }) => atMs + delayMs <= this.nowMs);
-      const last = this.#batches.get(pod);
-      if (read === undefined || read.revision < (last?.inputs.registryRevision ?? 0n)) continue;
-      const endpoint = this.unrouted.has(pod) ? UNROUTED : read.endpoint;
-      const inputs = inputsAt(1, read.revision);
-      if (last?.endpoint !== endpoint) {
-        const policy = policyOf(endpoint);
-        this.#endpoints.set(bodyDigest(policy), endpoint);
-        this.#batches.set(pod, { endpoint, inputs });
-        this.#write((scene) => scene.render(policy, [pod], read.revision));
-      } else if (this.unrouted.size < CALLERS.length) {
-        const partition = partitionOf(pod);
-        const batches = new Map([[partition, last.inputs]]);
-        const payload = new UnchangedLog().encodeRecord(inputs, batches);
-        bench.record("OWNERS", { subject: bench.names.renderProgress(partition), payload });
-      }
+    const read = this.#revisions.findLast(({ atMs }) => atMs + this.renderMs <= this.nowMs);
+    if (read === undefined || read.revision < this.#rendered) return;
+    const { revision } = read;
+    let isDue = revision > this.#rendered;
+    for (const pod of CALLERS) {
+      const routed = this.unrouted.has(pod) ? UNROUTED : read.endpoint;
+      const endpoint = this.waiting.has(pod) ? undefined : routed;
+      if (this.#heads.has(pod) && this.#heads.get(pod) === endpoint) continue;
+      this.#heads.set(pod, endpoint);
+      isDue = true;
+      const policy = policyOf(routed);
+      this.#endpoints.set(bodyDigest(policy), routed);
+      const [bodies, waiting] = endpoint === undefined ? [[], [pod]] : [[pod], []];
+      const init = { more: true, accepted: bodies, waiting };
+      this.#write((scene) => scene.render(policy, bodies, revision, init));
     }
+    if (isDue) this.#write((scene) => scene.render(body(), [], revision));
+    this.#rendered = revision;
   }
 
   /** Plays the version-keepers and the agent until the gateway has nothing more to say. */

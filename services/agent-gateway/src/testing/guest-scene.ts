@@ -1,6 +1,6 @@
 import { create, fromBinary, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
 import { bodyDigest } from "@ringwall/rendered";
-import { HEADER, partitionOf, purgeHeaders, toPartitionMask } from "@ringwall/streams";
+import { HEADER, purgeHeaders } from "@ringwall/streams";
 import { AGENT_KEY } from "@ringwall/testkit";
 import {
   type Down,
@@ -12,10 +12,13 @@ import {
   type Hello,
   type Inputs,
   UpSchema,
+  type VersionBatch,
   type WorkloadPolicy,
 } from "@ringwall/wire";
 import { Bench } from "./bench.ts";
 import { batch, epoch, inputsAt, registered, stored } from "./records.ts";
+
+type BatchInit = Partial<Pick<VersionBatch, "more" | "waiting" | "accepted">>;
 
 export const HOST = "node-1";
 
@@ -34,7 +37,7 @@ export class GuestScene {
   /** The commit that `render` renders from. */
   commit = 1;
   readonly #heads = new Map<string, { version: number; digest: string }>();
-  readonly #begun = new Set([partitionOf(HOST)]);
+  #hasBegun = false;
   readonly #sessions = new Map<string, bigint>();
   #nonce = 100n;
 
@@ -64,18 +67,15 @@ export class GuestScene {
     this.bench.feed({ ...registered("rw", workload), ...removal });
   }
 
-  /**
-   * Gives the workloads a body, with one VERSIONS record per partition. The records announce the
-   * partitions of `changed`, so that a test can deliver one change in several calls.
-   */
+  /** Gives the workloads a body, in one VERSIONS record. `more` delivers one batch in several calls. */
   render(
     policy: WorkloadPolicy,
     workloads: readonly string[],
     revision = this.revision,
-    changed = workloads,
+    init: BatchInit = {},
   ): void {
     for (const entry of stored("rw", policy)) this.bench.feed(entry);
-    this.advance(policy, workloads, revision, changed);
+    this.advance(policy, workloads, revision, init);
   }
 
   /** Like `render`, but does not store the body in CONTENT. */
@@ -83,34 +83,22 @@ export class GuestScene {
     policy: WorkloadPolicy,
     workloads: readonly string[],
     revision: number,
-    changed: readonly string[],
+    init: BatchInit,
   ): void {
-    const mask = toPartitionMask(changed.map(partitionOf));
-    const digest = bodyDigest(policy);
-    const inputs = inputsAt(this.commit, revision);
-    for (const partition of new Set(workloads.map(partitionOf))) {
-      const members = workloads.filter((id) => partitionOf(id) === partition);
-      this.#append(members[0] ?? "", members, digest, inputs, mask);
-    }
+    this.#append(workloads, bodyDigest(policy), {
+      inputs: inputsAt(this.commit, revision),
+      ...init,
+    });
   }
 
-  /** Renders a workload's partition from the current inputs, and gives nobody a body. */
-  renderWithout(workload: string): void {
-    this.#append(workload, [], "", inputsAt(this.commit, this.revision));
+  /** Renders the current inputs, and gives nobody a body. */
+  renderNothing(init: BatchInit = {}): void {
+    this.#append([], "", { inputs: inputsAt(this.commit, this.revision), ...init });
   }
 
-  /** Appends a record to the partition of the workload `first`. */
-  #append(
-    first: string,
-    members: readonly string[],
-    digest: string,
-    inputs: Inputs,
-    changedPartitions = 0n,
-  ): void {
-    if (!this.#begun.has(partitionOf(first))) {
-      this.#begun.add(partitionOf(first));
-      this.bench.feed(epoch("rw", first, 1n, { inputs: inputsAt(1) }));
-    }
+  #append(members: readonly string[], digest: string, init: BatchInit & { inputs: Inputs }): void {
+    if (!this.#hasBegun) this.bench.feed(epoch("rw", 1n, { inputs: inputsAt(1) }));
+    this.#hasBegun = true;
     const steps = members.flatMap((workload) => {
       const from = this.#heads.get(workload) ?? { version: 0, digest: "" };
       if (from.digest === digest) return [];
@@ -119,7 +107,7 @@ export class GuestScene {
       const digests = { fromDigest: fromHex(from.digest), toDigest: fromHex(digest) };
       return [{ ...digests, advances: [{ workload, ...versions }] }];
     });
-    this.bench.feed(batch("rw", first, { inputs, steps, changedPartitions }));
+    this.bench.feed(batch("rw", { steps, ...init }));
   }
 
   /** Opens a session of an agent that takes guests, unless `guests` is null. */

@@ -113,10 +113,9 @@ export function stored(prefix: string, policy: WorkloadPolicy, partBytes = 512 *
   });
 }
 
-/** Builds the record that starts an epoch in a workload's partition. */
+/** Builds the record that starts an epoch. */
 export function epoch(
   prefix: string,
-  workload: string,
   number: bigint,
   init: MessageInitShape<typeof EpochBeginSchema> = {},
 ): Entry {
@@ -125,23 +124,19 @@ export function epoch(
   });
   return {
     stream: "VERSIONS",
-    subject: `${prefix}.version.${partitionOf(workload)}`,
+    subject: `${prefix}.version.log`,
     payload: toBinary(VersionRecordSchema, record),
   };
 }
 
-/** Builds a VERSIONS batch in a workload's partition. */
-export function batch(
-  prefix: string,
-  workload: string,
-  init: MessageInitShape<typeof VersionBatchSchema>,
-): Entry {
+/** Builds a VERSIONS batch. */
+export function batch(prefix: string, init: MessageInitShape<typeof VersionBatchSchema>): Entry {
   const record = create(VersionRecordSchema, {
     record: { case: "batch", value: { epoch: 1n, inputs: inputsAt(1), ...init } },
   });
   return {
     stream: "VERSIONS",
-    subject: `${prefix}.version.${partitionOf(workload)}`,
+    subject: `${prefix}.version.log`,
     payload: toBinary(VersionRecordSchema, record),
   };
 }
@@ -154,7 +149,7 @@ export function advance(
   to: { readonly version: number; readonly policy: WorkloadPolicy },
   init: MessageInitShape<typeof VersionBatchSchema> = {},
 ): Entry {
-  return batch(prefix, workload, {
+  return batch(prefix, {
     steps: [
       {
         fromDigest: from === undefined ? new Uint8Array() : fromHex(bodyDigest(from.policy)),

@@ -52,8 +52,8 @@ export class RenderGate {
   #isConfirmed = false;
   /** The keepers' description of what was lost, if anything. */
   #lost: string | undefined;
-  /** By partition: the loss that the keepers reported for the inputs of its last batch. */
-  readonly #lostIn = new Map<number, string>();
+  /** The loss that the keepers reported for the inputs of the log's last batch. */
+  #lostInLog: string | undefined;
   #reported: string | undefined;
 
   constructor(deps: RenderGateDeps) {
@@ -81,7 +81,7 @@ export class RenderGate {
         `CONFIG belongs to environment "${log.environment}", but this instance serves "${context.environment}"`,
       );
     }
-    const [lost = this.#lost] = this.#lostIn.values();
+    const lost = this.#lostInLog ?? this.#lost;
     if (lost !== undefined) return held(lost);
     if (!this.#isConfirmed) {
       return {
@@ -132,27 +132,29 @@ export class RenderGate {
   }
 
   /**
-   * Asks the keepers whether the inputs of a partition's last batch still exist. If not, holds all
+   * Asks the keepers whether the inputs of the log's last batch still exist. If not, holds all
    * rendering until a later call succeeds, and waits up to `heldCheckMs` before it returns false.
    * Throws EffectFailed.
    */
-  *confirmPartition(partition: number, rendered: Inputs): Task<boolean> {
+  *confirmLog(rendered: Inputs): Task<boolean> {
     const { context, read, changed } = this.#deps;
     const inputs = read();
     const lost = yield* this.#queries.ask({ rendered, ...(inputs && { read: inputs }) });
     if (lost === undefined) {
-      this.clearHold(partition);
+      this.clearLogHold();
       return true;
     }
-    this.#lostIn.set(partition, lost);
+    this.#lostInLog = lost;
     changed();
     yield* waitForSignal(CONFIG_SIGNAL, context.options.heldCheckMs);
     return false;
   }
 
-  /** Clears a partition's hold, because its log is valid again or another instance owns it. */
-  clearHold(partition: number): void {
-    if (this.#lostIn.delete(partition)) this.#deps.changed();
+  /** Clears the hold of `confirmLog`, because the log is valid again or another instance writes it. */
+  clearLogHold(): void {
+    if (this.#lostInLog === undefined) return;
+    this.#lostInLog = undefined;
+    this.#deps.changed();
   }
 
   /** Reports readiness if it changed. */

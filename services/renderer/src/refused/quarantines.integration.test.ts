@@ -91,13 +91,13 @@ async function commit(files: Files, weakens: string[] = []): Promise<void> {
   for (const id of IDS)
     await eventually(
       id,
-      () => plane.reached(id),
+      () => plane.reached(),
       (at) => at >= sequence,
       60_000,
     );
 }
 
-const digestOf = async (id: string) => lastDigest(await plane.batches(id), id);
+const digestOf = async (id: string) => lastDigest(await plane.batches(), id);
 
 async function digests(): Promise<(string | undefined)[]> {
   const found = [];

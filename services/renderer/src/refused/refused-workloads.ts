@@ -7,7 +7,7 @@ import { VersionedBodies } from "./versioned-bodies.ts";
 import { WantedBody } from "./wanted-body.ts";
 import { WholeBodies } from "./whole-bodies.ts";
 
-/** What a partition's writer knows about the body that a workload had last. */
+/** What the writer knows about the body that a workload had last. */
 export interface LastBody {
   /** The digest that the writer has emitted itself, if any. */
   readonly emitted: string | undefined;

@@ -36,7 +36,7 @@ it.each(["host", "guest"])(
     const web = (n: number, presence = Presence.LIVE) =>
       plane.workload(`web-${n}`, { labels: { app: "web" }, addresses: [`10.0.0.${n}`], presence });
     const latest = async () => {
-      const batches = await plane.batches("db");
+      const batches = await plane.batches();
       const digest = lastBody(batches, "db") ?? "";
       const rules = digest.length === 64 ? (await plane.policy(digest)).inboundRules : [];
       const peers = rules.flatMap(({ peerCidrs }) => peerCidrs.map((peer) => peer.slice(7, -3)));

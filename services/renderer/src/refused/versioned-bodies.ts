@@ -1,28 +1,16 @@
-import {
-  ALL_PARTITIONS,
-  Checkpoints,
-  isBelow,
-  PartitionLog,
-  partitionOf,
-  VersionLog,
-  VersionReader,
-} from "@ringwall/streams";
+import { Checkpoints, isBelow, VersionLog, VersionReader } from "@ringwall/streams";
 import type { Inputs } from "@ringwall/wire";
 import type { RendererContext } from "../context.ts";
-
-interface Followed {
-  readonly log: VersionLog<PartitionLog>;
-  readonly reader: VersionReader<PartitionLog>;
-}
 
 /** Finds a workload's last body in VERSIONS, after a restart or a takeover. */
 export class VersionedBodies {
   readonly #context: RendererContext;
   readonly #revisit: (workloads: readonly string[]) => void;
-  /** Read only once a workload needs it: a healthy fleet never does. */
-  #versions: Followed | undefined;
-  /** By partition, the workloads for which no body was found. */
-  readonly #waiting = ALL_PARTITIONS.map(() => new Set<string>());
+  readonly #versions = new VersionLog();
+  /** Started only once a workload needs it: a healthy fleet never does. */
+  #reader: VersionReader | undefined;
+  /** The workloads for which no body was found. */
+  readonly #missing = new Set<string>();
 
   /** `revisit` is called with workloads for which `find` may have a new result. */
   constructor(context: RendererContext, revisit: (workloads: readonly string[]) => void) {
@@ -36,43 +24,37 @@ export class VersionedBodies {
    * what that batch has closed.
    */
   find(workload: string, rendered: Inputs | undefined): { digest?: string } | undefined {
-    this.#versions ??= this.#follow();
-    const partition = partitionOf(workload);
-    const { heads, reached } = this.#versions.log.partition(partition);
-    const isCurrent = this.#versions.reader.isCaughtUp && !isBelow(reached, rendered);
+    this.#reader ??= this.#follow();
+    const { heads, lastBatch } = this.#versions;
+    const isCurrent = this.#reader.isCaughtUp && !isBelow(lastBatch, rendered);
     const digest = heads.get(workload)?.digest;
     if (isCurrent && digest) return { digest };
-    this.#waiting[partition]?.add(workload);
+    this.#missing.add(workload);
     return isCurrent ? {} : undefined;
   }
 
-  #wake(partition: number): void {
-    const waiting = [...(this.#waiting[partition] ?? [])];
-    this.#waiting[partition]?.clear();
-    if (waiting.length > 0) this.#revisit(waiting);
+  #wake(): void {
+    const missing = [...this.#missing];
+    this.#missing.clear();
+    if (missing.length > 0) this.#revisit(missing);
   }
 
-  #follow(): Followed {
+  #follow(): VersionReader {
     const context = this.#context;
-    const log = new VersionLog(context.names, () => new PartitionLog());
-    const reader: VersionReader<PartitionLog> = new VersionReader({
+    const reader: VersionReader = new VersionReader({
       context,
-      versions: log,
+      versions: this.#versions,
       checkpoints: new Checkpoints(context.names),
       from: "checkpoints",
       on: {
-        version: (_record, taken) => {
-          if (reader.isCaughtUp && taken?.change !== undefined) this.#wake(taken.partition);
+        version: (_record, read) => {
+          if (reader.isCaughtUp && read?.change !== undefined) this.#wake();
         },
-        caughtUp: () => {
-          for (const partition of ALL_PARTITIONS) this.#wake(partition);
-        },
-        lost: () => {
-          for (const partition of log.partitions) partition.reset();
-        },
+        caughtUp: () => this.#wake(),
+        lost: () => this.#versions.reset(),
       },
     });
     reader.start();
-    return { log, reader };
+    return reader;
   }
 }

@@ -73,8 +73,7 @@ export class WantedBody {
     const known = this.#amended.get(digest);
     if (known !== undefined) return known;
     const last = yield* this.#read(context, digest, kept);
-    // Another partition may have finished the same work during the read.
-    const amended = this.#amended.get(digest) ?? this.#amend(last);
+    const amended = this.#amend(last);
     this.#amended.set(digest, amended).set(amended.digest, amended);
     yield* yieldToMailbox();
     return amended;

@@ -1,7 +1,7 @@
 import type { StoredRecord } from "@ringwall/actor";
 import type { SourceChange } from "@ringwall/engine";
 import { type WorkloadSpec, workloadSpec } from "@ringwall/policy";
-import { ALL_PARTITIONS, isStillEnforced, nextWorkload, readWorkload } from "@ringwall/streams";
+import { isStillEnforced, nextWorkload, readWorkload } from "@ringwall/streams";
 import type { CommitPlace } from "@ringwall/wire";
 import { NewPodInput } from "./new-pod-input.ts";
 
@@ -13,14 +13,9 @@ export class RegistryFeed {
   readonly #flags = new Map<string, CommitPlace | undefined>();
   /** The last commit that weakened a workload. */
   readonly #weakened = new Map<string, CommitPlace>();
-  /** Workloads whose latest record is unreadable, each with its partition. */
-  readonly #unreadable = new Map<string, number>();
-  /** By partition, the sequence of the newest record that added a flag to a rendered workload. */
-  readonly #flaggedAt = new Map<number, number>();
-  /** Partitions in which the record of a workload with an instance has changed. */
-  #withInstances = new Set<number>();
-  #awaitsConfirmation = false;
-  #hasContainerChange = false;
+  readonly #unreadable = new Set<string>();
+  /** The sequences of the records that have added a flag to a rendered workload since the last render's inputs. */
+  readonly #flaggedAt = new Map<string, number>();
   readonly #endpointProblems = new Map<string, string>();
   /** The workloads that have changed since the last render began: true for those that it lacks. */
   readonly #isNew = new Map<string, boolean>();
@@ -40,6 +35,12 @@ export class RegistryFeed {
 
   beginRender(): void {
     this.#isNew.clear();
+  }
+
+  /** Call when a render from a revision has ended. */
+  endRender(revision: number): void {
+    for (const [id, sequence] of this.#flaggedAt)
+      if (sequence <= revision) this.#flaggedAt.delete(id);
   }
 
   /**
@@ -65,45 +66,25 @@ export class RegistryFeed {
     return isStillEnforced(flag, this.#weakened.get(id));
   }
 
-  /**
-   * Returns the partitions that need a batch even if no body changes, because a gateway waits until they
-   * are rendered from a record that was applied since the last call.
-   * - That of a pod's record: an older body may be that of an earlier pod with the same id.
-   * - All, for a report that asks for confirmation: any of them may hold a caller.
-   */
-  takeAwaitedPartitions(): ReadonlySet<number> {
-    const partitions = this.#awaitsConfirmation ? new Set(ALL_PARTITIONS) : this.#withInstances;
-    this.#withInstances = new Set();
-    this.#awaitsConfirmation = false;
-    return partitions;
-  }
-
-  /** True if the record of a container guest was written or removed since the last call. */
-  takeContainerChange(): boolean {
-    const hasChange = this.#hasContainerChange;
-    this.#hasContainerChange = false;
-    return hasChange;
-  }
-
   /** The problem of each workload whose services or annotations have one. */
   get endpointProblems(): ReadonlyMap<string, string> {
     return this.#endpointProblems;
   }
 
-  /** The workloads whose latest record this build cannot read, each with its partition. */
-  get unreadable(): ReadonlyMap<string, number> {
+  /** The workloads whose latest record this build cannot read. */
+  get unreadable(): ReadonlySet<string> {
     return this.#unreadable;
   }
 
-  /** Returns the REGISTRY sequence of the newest flag that a render of the partition needs, or 0. */
-  flaggedAt(partition: number): number {
-    return this.#flaggedAt.get(partition) ?? 0;
+  /** The workloads whose flag was stored too late for the last render. */
+  get unreadFlags(): MapIterator<string> {
+    return this.#flaggedAt.keys();
   }
 
   /** Applies a workload's record, and returns the change for the engine. */
-  apply(id: string, partition: number, stored: StoredRecord): SourceChange {
+  apply(id: string, stored: StoredRecord): SourceChange {
     const value = readWorkload(id, stored);
-    if (value === "unreadable") this.#unreadable.set(id, partition);
+    if (value === "unreadable") this.#unreadable.add(id);
     else this.#unreadable.delete(id);
     if (value !== "unreadable") this.#flags.delete(id);
     this.#endpointProblems.delete(id);
@@ -111,20 +92,16 @@ export class RegistryFeed {
     const isNew = this.#isNew.get(id) ?? known === undefined;
     this.#isNew.set(id, isNew);
     const workload = nextWorkload(known, value, (record) => {
-      if (record.instance !== "") this.#withInstances.add(partition);
-      if (record.confirmId !== undefined) this.#awaitsConfirmation = true;
       if (record.endpointProblem) this.#endpointProblems.set(id, record.endpointProblem);
       if (record.enforced) this.#flags.set(id, record.enforcedAt);
       return { ...workloadSpec(record), enforced: this.#isEnforced(id) };
     });
     this.newPods.workloadChanged(known, workload);
-    if (known?.container || workload?.container) this.#hasContainerChange = true;
     if (workload === undefined) {
       this.#workloads.delete(id);
       return { kind: "removal", id };
     }
-    if (workload.enforced && !known?.enforced && !isNew)
-      this.#flaggedAt.set(partition, stored.sequence);
+    if (workload.enforced && !known?.enforced && !isNew) this.#flaggedAt.set(id, stored.sequence);
     this.#workloads.set(id, workload);
     return { kind: "workload", workload };
   }

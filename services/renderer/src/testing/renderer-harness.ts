@@ -3,7 +3,7 @@ import { create, fromBinary, type MessageInitShape, toBinary } from "@bufbuild/p
 import { headers as natsHeaders } from "@nats-io/nats-core";
 import { type Bus, ensureTopology } from "@ringwall/bus";
 import { assemble, references } from "@ringwall/rendered";
-import { buildEpochRecords, partitionOf, purgeHeaders } from "@ringwall/streams";
+import { buildEpochRecords, type HeadEntry, partitionOf, purgeHeaders } from "@ringwall/streams";
 import {
   type AcceptStateSchema,
   ConfigCommitSchema,
@@ -163,8 +163,8 @@ export class RendererHarness {
     return seen;
   }
 
-  /** Batches of the partition of a workload, oldest first. */
-  async batches(id: string): Promise<StoredBatch[]> {
+  /** All batches, oldest first. */
+  async batches(): Promise<StoredBatch[]> {
     const stream = this.#bus.names.stream("RENDERED");
     const { state } = await this.#bus.jsm.streams.info(stream);
     for (let seq = this.#rendered.length + 1; seq <= state.last_seq; seq += 1) {
@@ -173,54 +173,39 @@ export class RendererHarness {
       const batch = fromBinary(RenderBatchSchema, message.data);
       this.#rendered.push({ subject: message.subject, sequence: seq, batch });
     }
-    const subject = this.#bus.names.rendered(partitionOf(id));
-    return this.#rendered.filter((each) => each.subject === subject);
+    return [...this.#rendered];
   }
 
-  /** Returns the CONFIG sequence of the newest commit rendered for a workload's partition, or 0. */
-  async reached(id: string): Promise<number> {
-    const last = (await this.batches(id)).at(-1);
-    const unchanged = this.#rendered
-      .findLast(({ subject }) => subject === this.#bus.names.renderedUnchanged)
-      ?.batch.unchanged.find(
-        ({ batch, partitions }) =>
-          partitions.includes(partitionOf(id)) &&
-          batch?.registryRevision === last?.batch.inputs?.registryRevision &&
-          batch?.configSequence === last?.batch.inputs?.configSequence,
-      );
-    const said = [last?.batch.inputs, unchanged?.inputs];
-    return Math.max(...said.map((inputs) => Number(inputs?.configSequence ?? 0n)));
-  }
-
-  /**
-   * Stores the last bodies of workloads in VERSIONS, as the version-keeper would. Each must be in a
-   * partition of its own.
-   */
-  async version(ids: readonly string[]): Promise<void> {
-    for (const id of ids) {
-      const batches = await this.batches(id);
-      const head = { version: 1, digest: lastDigest(batches, id) ?? "" };
-      const epoch = BigInt(1 + (await this.lastSequence("VERSIONS")));
-      const { inputs } = batches.at(-1)?.batch ?? {};
-      for (const record of buildEpochRecords(
-        epoch,
-        "test",
-        head.digest ? [[id, head]] : [],
-        inputs,
-      )) {
-        const subject = this.#bus.names.version(partitionOf(id));
-        await this.#store(subject, toBinary(VersionRecordSchema, record));
-      }
+  /** Returns the CONFIG sequence of the newest commit that was rendered with no workload waiting, or 0. */
+  async reached(): Promise<number> {
+    const waiting = new Set<string>();
+    let reached = 0;
+    for (const { batch } of await this.batches()) {
+      const refused = batch.refused.map(({ workload }) => workload);
+      const assigned = batch.set.flatMap(({ workloads }) => workloads);
+      for (const id of [...assigned, ...refused, ...batch.removed]) waiting.delete(id);
+      for (const id of batch.waiting) waiting.add(id);
+      if (waiting.size === 0) reached = Number(batch.inputs?.configSequence ?? 0n);
     }
+    return reached;
+  }
+
+  /** Stores the last bodies of workloads in VERSIONS, as the version-keeper would. */
+  async version(ids: readonly string[]): Promise<void> {
+    const batches = await this.batches();
+    const heads = ids.flatMap((id): HeadEntry[] => {
+      const digest = lastDigest(batches, id);
+      return digest ? [[id, { version: 1, digest }]] : [];
+    });
+    const epoch = BigInt(1 + (await this.lastSequence("VERSIONS")));
+    for (const record of buildEpochRecords(epoch, "test", heads, batches.at(-1)?.batch.inputs))
+      await this.#store(this.#bus.names.versions, toBinary(VersionRecordSchema, record));
   }
 
   /** Appends a batch to RENDERED as another renderer would. */
-  async foreignBatch(
-    id: string,
-    batch: MessageInitShape<typeof RenderBatchSchema>,
-  ): Promise<number> {
+  async foreignBatch(batch: MessageInitShape<typeof RenderBatchSchema>): Promise<number> {
     const payload = toBinary(RenderBatchSchema, create(RenderBatchSchema, batch));
-    return await this.#store(this.#bus.names.rendered(partitionOf(id)), payload);
+    return await this.#store(this.#bus.names.rendered, payload);
   }
 
   /** Bytes of a content object; undefined if it is not stored. */

@@ -174,7 +174,7 @@ export class ScriptedBus {
           break;
         }
         const records = this.#streams.get(effect.stream) ?? [];
-        const record = records.findLast(({ subject }) => subject === effect.subject);
+        const record = records.findLast(({ subject }) => covers(effect.subject, subject));
         this.#mailbox.push({ kind: "read", tag: effect.tag, record });
         break;
       }

@@ -59,9 +59,9 @@ export function* acceptState(
   const rendered = yield* renderedInputs(context);
   const named = held.referencedStates().map(({ inputs }) => inputs);
   const agents = yield* agentInputs(context, request.held);
-  for (const inputs of [...agents, ...rendered.all]) named.push(inputs);
+  for (const inputs of [...agents, ...rendered]) named.push(inputs);
   const overruled = missingCommits(config, named).slice(0, MAX_OVERRULED);
-  const others = [...rendered.last, ...agents].map((inputs) => ({
+  const others = [...rendered, ...agents].map((inputs) => ({
     where: "RENDERED or an agent",
     inputs,
   }));
@@ -134,21 +134,14 @@ function* agentInputs(
   );
 }
 
-/**
- * Reads the last record of each RENDERED subject. `all` has every inputs value they reference, and
- * `last` has each record's own inputs.
- */
-function* renderedInputs({ tasks }: KeeperContext): Task<{ all: Inputs[]; last: Inputs[] }> {
-  const all: Inputs[] = [];
+/** Returns the inputs of the last record of each RENDERED subject. */
+function* renderedInputs({ tasks }: KeeperContext): Task<Inputs[]> {
   const last = new Map<string, Inputs>();
   yield* scan(tasks, { stream: "RENDERED", from: "last-per-subject" }, (record) => {
-    const { inputs, unchanged = [] } = readBatch(record) ?? {};
-    if (inputs !== undefined) {
-      all.push(inputs, ...unchanged.flatMap((each) => each.inputs ?? []));
-      last.set(record.subject, inputs);
-    }
+    const inputs = readBatch(record)?.inputs;
+    if (inputs !== undefined) last.set(record.subject, inputs);
   });
-  return { all, last: [...last.values()] };
+  return [...last.values()];
 }
 
 /** Returns the referenced commits that CONFIG lacks, without duplicates. */

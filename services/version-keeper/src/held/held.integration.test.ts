@@ -9,10 +9,9 @@ import {
 } from "@ringwall/wire";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { Rig, serviceFile } from "../testing/rig.ts";
-import { body, inputsAt, StubRenderer, workloadsOf } from "../testing/stub-renderer.ts";
+import { body, inputsAt, StubRenderer } from "../testing/stub-renderer.ts";
 
-const PARTITION = 3;
-const [A = ""] = workloadsOf(PARTITION, 1);
+const A = "web-1";
 const FAST = {
   "checkpoint-look-ms": "50",
   "checkpoint-records": "1",
@@ -40,7 +39,7 @@ describe("the version keeper's held state", () => {
     await rig.says(keeper, "");
     const inputs = await rig.firstCommit();
     await rig.registryTo(20);
-    await renderer.emit(PARTITION, {
+    await renderer.emit({
       inputs: inputsAt(inputs, 10),
       full: true,
       set: { [A]: body("10.0.0.1") },
@@ -96,7 +95,9 @@ describe("the version keeper's held state", () => {
   });
 
   it("begins when the store is wiped under a running keeper", { tags: "core" }, async () => {
-    const { keeper } = await running();
+    const { keeper, inputs } = await running();
+    // The keeper remembers only a log whose inputs it has checked.
+    await ask({ read: inputs });
     await nats.kill();
     await nats.wipe();
     await rig.serverBack();
@@ -122,7 +123,7 @@ describe("the version keeper's held state", () => {
     await rig.says(again, "");
     const next = await rig.headInputs();
     expect(next.generation).toBeGreaterThan(inputs.generation);
-    await renderer.emit(PARTITION, { inputs: inputsAt(next, 3), set: { [A]: body("10.0.0.2") } });
+    await renderer.emit({ inputs: inputsAt(next, 3), set: { [A]: body("10.0.0.2") } });
     await rig.hasSteps(A, "0>1", "1>2");
   });
 
@@ -177,7 +178,7 @@ describe("the version keeper's held state", () => {
     await rig.bus.jsm.streams.purge("rw-BLOBS");
     const again = await rig.keeper(FAST);
     await rig.says(again, /head commit 1 can't be read: blob .* is not stored/);
-    await renderer.emit(PARTITION, { inputs: await rig.headInputs() });
+    await renderer.emit({ inputs: await rig.headInputs() });
     const response = await rig.commit([serviceFile("web", 444)]);
     expect(response.result.case).toBe("accepted");
     await rig.says(again, "");
@@ -203,7 +204,7 @@ describe("the version keeper's held state", () => {
     const { keeper, inputs } = await running({ ...FAST, "held-check-ms": "600000" });
     expect(await ask({ read: inputsAt(inputs, 1_000) })).toContain("REGISTRY ends at 20");
     await rig.registryTo(30);
-    await renderer.emit(PARTITION, {
+    await renderer.emit({
       inputs: inputsAt(inputs, 30),
       set: { [A]: body("10.0.0.2") },
     });

@@ -7,7 +7,7 @@ import {
   waitForSignal,
 } from "@ringwall/actor";
 import type { HeadTree } from "@ringwall/config-tree";
-import { sameInputs, UnchangedLog } from "@ringwall/streams";
+import { sameInputs } from "@ringwall/streams";
 import type { KeeperLogs } from "../context.ts";
 import { commitProblem, evaluateHold, type HeldVerdict } from "./hold-verdict.ts";
 import { RegistryPositionVerifier } from "./registry-position-verifier.ts";
@@ -61,9 +61,6 @@ export class HoldMonitor {
   readonly #queries = new Set<HoldQuery>();
   #failedRounds = 0;
   readonly #positions: RegistryPositionVerifier;
-  /** References the commits that changed no policy and therefore have no VERSIONS record. */
-  readonly #unchanged = new UnchangedLog();
-  #isUnchangedRead = false;
   #known = false;
   #hasSeenCommit = false;
   #loggedReason: string | undefined;
@@ -116,43 +113,15 @@ export class HoldMonitor {
     return this.#registry;
   }
 
-  /** Which partitions the renderers' newer inputs have left unchanged. */
-  get unchanged(): Pick<UnchangedLog, "reached"> {
-    return this.#unchanged;
-  }
-
   /** Returns every CONFIG and REGISTRY state that the logs and checkpoints reference. */
   referencedStates(): StateReference[] {
-    const unchanged = this.#unchanged.named.map((inputs) => ({ where: "RENDERED", inputs }));
-    return [...stateReferences(this.#context), ...unchanged];
+    return stateReferences(this.#context);
   }
 
   /** Starts following and polling the streams. */
   start(): void {
     this.#positions.start();
-    this.#followUnchanged();
     this.#context.tasks.start(this.#poll());
-  }
-
-  #followUnchanged(): void {
-    const { names, tasks } = this.#context;
-    tasks.keepFollowing(
-      { stream: "RENDERED", filters: [names.renderedUnchanged], from: "last-per-subject" },
-      {
-        record: (record) => {
-          this.#unchanged.apply(record);
-          this.invalidateSoon();
-        },
-        caughtUp: () => {
-          this.#isUnchangedRead = true;
-          this.invalidate();
-        },
-        lost: () => {
-          this.#unchanged.clear();
-          this.invalidate();
-        },
-      },
-    );
   }
 
   /**
@@ -210,8 +179,7 @@ export class HoldMonitor {
 
   /** Recomputes the verdict if it is stale. */
   evaluate(): void {
-    const isRead = this.#isUnchangedRead && this.#isCaughtUp();
-    if (!this.#dirty || this.#registry === undefined || !isRead) return;
+    if (!this.#dirty || this.#registry === undefined || !this.#isCaughtUp()) return;
     this.#dirty = false;
     const verdict = this.#computeVerdict(this.#registry, this.referencedStates());
     if (verdict.kind === "pending") {
@@ -293,7 +261,7 @@ export class HoldMonitor {
     const { config, versions } = this.#context;
     const own = this.referencedStates();
     const named = [...own, ...questions.flatMap((question) => question.named)];
-    const epochs = versions.partitions.map(({ epoch }) => epoch);
+    const { epoch } = versions;
     if (questions.length > 0) this.#positions.invalidate();
     if (config.problem === undefined) yield* config.catchUp();
     const registry = yield* this.#positions.verify(named, config.log.generation);
@@ -301,11 +269,7 @@ export class HoldMonitor {
     this.#registry = registry;
     this.#checkedStates = named;
     this.invalidate();
-    if (!isMissing(this.#computeVerdict(registry, own))) {
-      for (const [partition, log] of versions.partitions.entries()) {
-        log.confirm(epochs[partition] ?? 0n);
-      }
-    }
+    if (!isMissing(this.#computeVerdict(registry, own))) versions.confirm(epoch);
     return this.#isCaughtUp() || questions.length === 0;
   }
 

@@ -1,3 +1,4 @@
+import type { VersionLog } from "@ringwall/streams";
 import type { Inputs } from "@ringwall/wire";
 import type { KeeperLogs } from "../context.ts";
 
@@ -23,23 +24,17 @@ export function registryPositionKey({ inputs }: StateReference): string | undefi
 }
 
 /** Returns the states referenced by the latest VERSIONS records and by the checkpoints. */
-export function stateReferences({ versions, checkpoints }: KeeperLogs): StateReference[] {
+export function stateReferences({ versions, reader, checkpoints }: KeeperLogs): StateReference[] {
+  const former = reader.former?.logs ?? new Map<string, VersionLog>();
   const named: StateReference[] = [];
-  for (const [partition, { inputs, remembered }] of versions.partitions.entries()) {
-    for (const each of [inputs, remembered]) {
-      if (each !== undefined) {
-        named.push({ where: `VERSIONS of partition ${partition}`, inputs: each });
-      }
-    }
-    for (const checkpoint of checkpoints.ofPartition(partition)) {
-      if (checkpoint.inputs !== undefined) {
-        named.push({
-          where: `checkpoint ${checkpoint.slot} of partition ${partition}`,
-          inputs: checkpoint.inputs,
-          registryCreatedUnixNs: checkpoint.registryCreatedUnixNs,
-        });
-      }
-    }
+  const formerInputs = [...former.values()].map(({ inputs }) => inputs);
+  for (const inputs of [versions.inputs, versions.remembered, ...formerInputs]) {
+    if (inputs !== undefined) named.push({ where: "VERSIONS", inputs });
+  }
+  const stored = [undefined, ...former.keys()].flatMap((log) => checkpoints.complete(log));
+  for (const { slot, inputs, registryCreatedUnixNs } of stored) {
+    const where = `checkpoint ${slot} of VERSIONS`;
+    if (inputs !== undefined) named.push({ where, inputs, registryCreatedUnixNs });
   }
   for (const [slot, { inputs, registryCreatedUnixNs }] of checkpoints.configs) {
     if (inputs !== undefined) {

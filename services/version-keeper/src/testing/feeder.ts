@@ -1,20 +1,14 @@
-import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
+import { create, toBinary } from "@bufbuild/protobuf";
 import type { Effect, Message, Reducer, StepClock } from "@ringwall/actor";
 import type { Names } from "@ringwall/streams";
-import {
-  type BodyAssignment,
-  FullBatchWantSchema,
-  type Inputs,
-  RenderBatchSchema,
-} from "@ringwall/wire";
+import { type BodyAssignment, type Inputs, RenderBatchSchema } from "@ringwall/wire";
 import { inputsAt } from "./stub-renderer.ts";
 
 /**
- * Simulated renderer for one partition. Changes bodies at random, one batch at a time, and sends a
+ * Simulated renderer. Changes bodies at random, one batch at a time, and sends a
  * full batch on request. It never crashes, so its latest output is the expected state.
  */
 export class Feeder implements Reducer {
-  readonly partition: number;
   /** The body digest of each existing workload. */
   readonly bodies = new Map<string, string>();
   /** While false, only requested full batches are sent. */
@@ -26,10 +20,9 @@ export class Feeder implements Reducer {
   #revision = 1;
   #busy: Effect | undefined;
 
-  constructor(names: Names, inputs: Inputs, partition: number, workloads: readonly string[]) {
+  constructor(names: Names, inputs: Inputs, workloads: readonly string[]) {
     this.#names = names;
     this.#inputs = inputs;
-    this.partition = partition;
     this.#workloads = workloads;
   }
 
@@ -39,11 +32,9 @@ export class Feeder implements Reducer {
         const subject = this.#names.internal("batch.want");
         return [{ kind: "listen", listener: "want", subject }, this.#again(moment)];
       }
-      case "delivery": {
-        const { partition } = fromBinary(FullBatchWantSchema, message.payload);
-        this.#wanted ||= partition === this.partition;
+      case "delivery":
+        this.#wanted = true;
         return [];
-      }
       case "appended":
         this.#busy = undefined;
         return [];
@@ -82,7 +73,7 @@ export class Feeder implements Reducer {
       kind: "append",
       tag: "batch",
       stream: "RENDERED",
-      subject: this.#names.rendered(this.partition),
+      subject: this.#names.rendered,
       payload: toBinary(RenderBatchSchema, batch),
     };
     return [this.#busy];

@@ -228,14 +228,14 @@ export class Rig {
     return (await this.call("config.commits", {})).commits;
   }
 
-  /** Records of a partition's log, in order. */
-  async versions(partition: number): Promise<VersionRecord[]> {
+  /** Records of the log, in order. */
+  async versions(): Promise<VersionRecord[]> {
     const stream = this.bus.names.stream("VERSIONS");
     const { state } = await this.bus.jsm.streams.info(stream);
     const records: VersionRecord[] = [];
     for (let seq = state.first_seq; seq <= state.last_seq && seq > 0; seq += 1) {
       const message = await this.bus.jsm.streams.getMessage(stream, { seq });
-      if (message?.subject === this.bus.names.version(partition)) {
+      if (message?.subject === this.bus.names.versions) {
         records.push(fromBinary(VersionRecordSchema, message.data));
       }
     }
@@ -245,7 +245,7 @@ export class Rig {
   /** Returns a workload's version steps from the log: `from>to`, or `gone@v` for a tombstone. */
   async steps(workload: string): Promise<string[]> {
     const found: string[] = [];
-    for (const { record } of await this.versions(partitionOf(workload))) {
+    for (const { record } of await this.versions()) {
       if (record.case !== "batch") continue;
       for (const { advances } of record.value.steps) {
         for (const { workload: id, fromVersion, toVersion } of advances) {

@@ -1,12 +1,10 @@
-import { clone, create, fromBinary, toBinary } from "@bufbuild/protobuf";
+import { clone, create, toBinary } from "@bufbuild/protobuf";
 import { headers } from "@nats-io/nats-core";
 import type { Bus } from "@ringwall/bus";
 import { canonical, content } from "@ringwall/rendered";
-import { partitionOf } from "@ringwall/streams";
 import { eventually } from "@ringwall/testkit";
 import {
   EnforcementMode,
-  FullBatchWantSchema,
   type Inputs,
   InputsSchema,
   Protocol,
@@ -32,36 +30,38 @@ export function body(...peers: string[]) {
   );
 }
 
-/** The contents of a batch that the stub renderer emits for one partition. */
+/** The contents of a batch that the stub renderer emits. */
 export interface StubBatch {
   readonly inputs: Inputs;
   readonly full?: boolean;
   readonly set?: Readonly<Record<string, ReturnType<typeof body>>>;
   readonly removed?: readonly string[];
+  readonly waiting?: readonly string[];
   readonly refused?: Readonly<Record<string, string>>;
 }
 
 /** Appends content and batches as a renderer would. */
 export class StubRenderer {
   readonly #bus: Bus;
-  readonly wanted: number[] = [];
+  /** True once a keeper has asked for a full batch. */
+  isWanted = false;
 
   constructor(bus: Bus) {
     this.#bus = bus;
     bus.nc.subscribe(bus.names.internal("batch.want"), {
-      callback: (_error, message) => {
-        this.wanted.push(fromBinary(FullBatchWantSchema, message.data).partition);
+      callback: () => {
+        this.isWanted = true;
       },
     });
   }
 
   /**
    * Waits for a keeper's request for a full batch, and forgets the requests. Call this before the first
-   * `emit`: a keeper that opens a partition starts at its last batch, and this stub resends nothing.
+   * `emit`: a keeper that opens the log starts at its last batch, and this stub resends nothing.
    */
-  async awaitRequest(partition: number): Promise<void> {
-    await eventually("a request for a full batch", () => this.wanted.includes(partition));
-    this.wanted.length = 0;
+  async awaitRequest(): Promise<void> {
+    await eventually("a request for a full batch", () => this.isWanted);
+    this.isWanted = false;
   }
 
   /** Stores a body's content and returns its digest. */
@@ -73,14 +73,14 @@ export class StubRenderer {
     return new Uint8Array(Buffer.from(digest, "hex"));
   }
 
-  /** Appends one batch to a partition; returns its sequence. */
-  async emit(partition: number, batch: StubBatch): Promise<number> {
+  /** Appends one batch; returns its sequence. */
+  async emit(batch: StubBatch): Promise<number> {
     const message = await this.message(batch);
-    return this.append(partition, message);
+    return this.append(message);
   }
 
   /** Stores a batch's content and returns the batch as a protobuf message. */
-  async message({ inputs, full, set, removed, refused }: StubBatch): Promise<RenderBatch> {
+  async message({ inputs, full, set, removed, waiting, refused }: StubBatch): Promise<RenderBatch> {
     const assignments = [];
     for (const [workload, policy] of Object.entries(set ?? {})) {
       assignments.push({ digest: await this.put(policy), workloads: [workload] });
@@ -91,17 +91,14 @@ export class StubRenderer {
       count: 1,
       set: assignments,
       removed: [...(removed ?? [])],
+      waiting: [...(waiting ?? [])],
       refused: Object.entries(refused ?? {}).map(([workload, reason]) => ({ workload, reason })),
     });
   }
 
   /** Appends a prebuilt batch without storing its content. */
-  append(partition: number, batch: RenderBatch): Promise<number> {
-    return this.#append(
-      this.#bus.names.rendered(partition),
-      toBinary(RenderBatchSchema, batch),
-      {},
-    );
+  append(batch: RenderBatch): Promise<number> {
+    return this.#append(this.#bus.names.rendered, toBinary(RenderBatchSchema, batch), {});
   }
 
   async #append(
@@ -121,14 +118,4 @@ export function inputsAt(base: Inputs | undefined, registryRevision: number): In
   const inputs = base === undefined ? create(InputsSchema) : clone(InputsSchema, base);
   inputs.registryRevision = BigInt(registryRevision);
   return inputs;
-}
-
-/** Returns `count` workload ids that hash to `partition`. */
-export function workloadsOf(partition: number, count: number): string[] {
-  const found: string[] = [];
-  for (let index = 0; found.length < count; index += 1) {
-    const id = `w${index}`;
-    if (partitionOf(id) === partition) found.push(id);
-  }
-  return found;
 }

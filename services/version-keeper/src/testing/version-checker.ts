@@ -2,20 +2,19 @@ import { fromBinary } from "@bufbuild/protobuf";
 import type { StoredRecord } from "@ringwall/actor";
 import { isBelow } from "@ringwall/streams";
 import { toHex, VersionRecordSchema } from "@ringwall/wire";
-import { KeeperPartition } from "../versions/keeper-partition.ts";
+import { KeeperLog } from "../versions/keeper-log.ts";
 
 /**
  * Checks the invariants of VERSIONS record by record. Throws with the sequence of the first
  * violation.
  */
 export class VersionChecker {
-  readonly logs = new Map<string, KeeperPartition>();
+  readonly log = new KeeperLog();
 
   /** Checks and applies the next record. */
   take(stored: StoredRecord): void {
     const { subject, sequence, payload } = stored;
-    const log = this.logs.get(subject) ?? new KeeperPartition();
-    this.logs.set(subject, log);
+    const { log } = this;
     const { record } = fromBinary(VersionRecordSchema, payload);
     const must = (holds: boolean, what: string) => {
       if (!holds) throw new Error(`${subject}@${sequence}: ${what}`);
@@ -29,7 +28,10 @@ export class VersionChecker {
         "inputs go back",
       );
       const last = log.rendered?.sequence ?? 0;
-      must(Number(rendered?.sequence ?? 0) > last, `RENDERED position behind ${last}`);
+      must(
+        record.value.more || Number(rendered?.sequence ?? 0) > last,
+        `RENDERED position behind ${last}`,
+      );
       for (const { fromDigest, toDigest, advances } of steps) {
         must(toHex(fromDigest) !== toHex(toDigest), "a step to the same body");
         for (const { workload, fromVersion, toVersion } of advances) {
@@ -47,7 +49,11 @@ export class VersionChecker {
         must(log.heads.get(workload)?.digest !== "", `${workload} gone twice`);
       }
     } else if (record.case === "epochBegin") {
-      must(record.value.epoch > log.epoch, `epoch ${record.value.epoch} after ${log.epoch}`);
+      const continues = log.isEpochOpen && record.value.epoch === log.epoch;
+      must(
+        continues || record.value.epoch > log.epoch,
+        `epoch ${record.value.epoch} after ${log.epoch}`,
+      );
       for (const { workload, version } of record.value.heads) {
         const before = log.heads.get(workload)?.version ?? 0;
         must(Number(version) >= before, `${workload} back to ${version} from ${before}`);

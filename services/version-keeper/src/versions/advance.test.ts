@@ -20,7 +20,7 @@ import {
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { advancesOf } from "./advance.ts";
-import { KeeperPartition } from "./keeper-partition.ts";
+import { KeeperLog } from "./keeper-log.ts";
 
 const A = "a".repeat(64);
 const B = "b".repeat(64);
@@ -37,7 +37,12 @@ function inputs(registryRevision: number): Inputs {
 
 function part(
   set: Readonly<Record<string, string>>,
-  rest: { full?: boolean; removed?: string[]; refused?: Record<string, string> } = {},
+  rest: {
+    full?: boolean;
+    removed?: string[];
+    refused?: Record<string, string>;
+    waiting?: string[];
+  } = {},
 ): RenderBatch {
   return create(RenderBatchSchema, {
     inputs: inputs(1),
@@ -48,6 +53,7 @@ function part(
       workloads: [workload],
     })),
     removed: rest.removed ?? [],
+    waiting: rest.waiting ?? [],
     refused: Object.entries(rest.refused ?? {}).map(([workload, reason]) => ({ workload, reason })),
   });
 }
@@ -65,29 +71,26 @@ function finish<Result>(task: Task<Result>): Result {
   }
 }
 
-function logWith(heads: Readonly<Record<string, readonly [number, string]>>): KeeperPartition {
-  const log = new KeeperPartition();
-  log.restore({
-    epoch: 1n,
-    coveredSequence: 1,
-    inputs: inputs(1),
-    rendered: undefined,
-    timeUnixMs: 1,
-    heads: Object.entries(heads).map(([workload, [version, digest]]) => [
-      workload,
-      { version, digest },
-    ]),
-  });
+function logWith(heads: Readonly<Record<string, readonly [number, string]>>): KeeperLog {
+  const log = new KeeperLog();
+  const entries = Object.entries(heads).map(([id, [version, digest]]) => [id, { version, digest }]);
+  finish(
+    log.restore({
+      epoch: 1n,
+      coveredSequence: 1,
+      inputs: inputs(1),
+      timeUnixMs: 1,
+      parts: [entries],
+    }),
+  );
   return log;
 }
-
-const all = () => true;
 
 function positionAt(sequence: number): LogPosition {
   return create(LogPositionSchema, { streamCreatedUnixNs: 1n, sequence: BigInt(sequence) });
 }
 
-function store(log: KeeperPartition, advances: Advances, sequence: number): number {
+function store(log: KeeperLog, advances: Advances, sequence: number): number {
   const frame = {
     epoch: log.epoch,
     inputs: inputs(1),
@@ -110,7 +113,7 @@ describe("advancesOf", () => {
   it("starts at version 1, keeps the version of an unchanged body, and keeps counting after a removal", () => {
     const log = logWith({ same: [4, A], other: [4, A], gone: [7, ""] });
     const batch = whole(part({ same: A, other: B, gone: A, fresh: A }));
-    const { advances } = finish(advancesOf(batch, log, all));
+    const { advances } = finish(advancesOf(batch, log));
     expect(
       advances.map(({ workload, fromVersion, toVersion }) => [workload, fromVersion, toVersion]),
     ).toEqual([
@@ -127,7 +130,7 @@ describe("advancesOf", () => {
       part({ one: A }, { full: true, refused: { two: "too long" } }),
       part({}, { full: true }),
     ];
-    const result = finish(advancesOf(whole(...parts), log, all));
+    const result = finish(advancesOf(whole(...parts), log));
     expect(result.tombstones).toEqual([{ workload: "three", version: 1 }]);
     expect(result.refused).toEqual([{ workload: "two", reason: "too long" }]);
     expect(result.advances).toEqual([]);
@@ -135,11 +138,11 @@ describe("advancesOf", () => {
 
   it("records a refusal once, and its end once", () => {
     const log = logWith({ one: [1, A] });
-    const refuse = () => finish(advancesOf(whole(part({}, { refused: { one: "r" } })), log, all));
+    const refuse = () => finish(advancesOf(whole(part({}, { refused: { one: "r" } })), log));
     store(log, refuse(), 2);
     expect(log.refused.get("one")).toBe("r");
     expect(refuse().refused).toEqual([]);
-    const accepted = finish(advancesOf(whole(part({ one: A })), log, all));
+    const accepted = finish(advancesOf(whole(part({ one: A })), log));
     expect(accepted.accepted).toEqual(["one"]);
     store(log, accepted, 3);
     expect(log.refused.size).toBe(0);
@@ -149,16 +152,33 @@ describe("advancesOf", () => {
     const log = logWith({ one: [1, A] });
     for (const [index, digest] of [A, B, B].entries()) {
       const batch = whole(part({ one: digest }, { refused: { one: "r" } }));
-      store(log, finish(advancesOf(batch, log, all)), 2 + index);
+      store(log, finish(advancesOf(batch, log)), 2 + index);
       expect(log.refused.get("one")).toBe("r");
     }
     expect(log.heads.get("one")).toMatchObject({ version: 2, digest: B });
   });
 
-  it("skips and counts workloads of other partitions", () => {
+  it("keeps a waiting workload through a full batch, until a batch lists or omits it", () => {
+    const log = logWith({ same: [1, A], other: [1, A], gone: [1, A] });
+    const take = (batch: RenderBatch) => store(log, finish(advancesOf(whole(batch), log)), 2);
+    const waiting = ["same", "other", "gone", "fresh", "never"];
+    take(part({}, { full: true, waiting }));
+    expect([...log.waiting.keys()]).toEqual(waiting);
+    expect(log.heads.get("gone")?.digest).toBe(A);
+    take(part({ same: A, other: B, fresh: A }, { full: true }));
+    expect(log.waiting.size).toBe(0);
+    expect(Object.fromEntries(log.heads)).toMatchObject({
+      same: { version: 1 },
+      other: { version: 2 },
+      gone: { digest: "" },
+      fresh: { version: 1 },
+    });
+  });
+
+  it("skips and counts malformed ids", () => {
     const log = logWith({});
-    const batch = whole(part({ ours: A, theirs: A }, { refused: { theirs: "r" } }));
-    const result = finish(advancesOf(batch, log, (workload) => workload === "ours"));
+    const batch = whole(part({ ours: A, "not one": A }, { refused: { "*": "r" } }));
+    const result = finish(advancesOf(batch, log));
     expect(result.advances).toHaveLength(1);
     expect(result.strangers).toBe(2);
   });
@@ -167,7 +187,7 @@ describe("advancesOf", () => {
     const workloads = Array.from({ length: 12_000 }, (_, n) => `workload-with-a-long-name-${n}`);
     const set = Object.fromEntries(workloads.map((workload) => [workload, A]));
     const log = logWith({});
-    const advances = finish(advancesOf(whole(part(set)), log, all));
+    const advances = finish(advancesOf(whole(part(set)), log));
     const frame = {
       epoch: 1n,
       inputs: inputs(2),
@@ -183,7 +203,7 @@ describe("advancesOf", () => {
     const [first] = records;
     log.fold(first?.record ?? { case: undefined }, { sequence: 2, timeUnixMs: 1 });
     expect(log.rendered).toBeUndefined();
-    const again = finish(advancesOf(whole(part(set)), log, all));
+    const again = finish(advancesOf(whole(part(set)), log));
     expect(again.advances).toHaveLength(workloads.length - log.heads.size);
     expect(again.advances.every(({ toVersion }) => toVersion === 1)).toBe(true);
     store(log, again, 9);
@@ -205,7 +225,7 @@ describe("advancesOf", () => {
           const before = log.heads.get(workload);
           const batch =
             digest === "" ? part({}, { removed: [workload] }) : part({ [workload]: digest });
-          store(log, finish(advancesOf(whole(batch), log, all)), log.lastSequence + 1);
+          store(log, finish(advancesOf(whole(batch), log)), log.lastSequence + 1);
           const after = log.heads.get(workload);
           const same = (before?.digest ?? "") === digest;
           const grows = !same && digest !== "" ? 1 : 0;
@@ -242,18 +262,20 @@ describe("BatchAssembler", () => {
   });
 });
 
-describe("KeeperPartition", () => {
+describe("KeeperLog", () => {
   it("applies a multi-part epoch as one, and ignores a lower epoch", () => {
     const heads = Array.from(
       { length: 9_000 },
       (_, n) => [`workload-with-a-long-name-${n}`, { version: 3, digest: A }] as const,
     );
-    const records = buildEpochRecords(5n, "test", heads, inputs(1));
+    const records = [...buildEpochRecords(5n, "test", heads, inputs(1))];
     expect(records.length).toBeGreaterThan(1);
     const log = logWith({ old: [1, A] });
     log.markSuspect("went back");
     records.forEach((record, index) => {
       expect(log.isEpochOpen).toBe(index > 0);
+      // A writer that takes over an interrupted epoch must begin the next one with all heads.
+      expect([...log.heads.keys()]).toEqual(["old"]);
       expect(log.fold(record.record, { sequence: index + 10, timeUnixMs: 1 })).toBeDefined();
     });
     expect(log.isEpochOpen).toBe(false);
@@ -267,20 +289,20 @@ describe("KeeperPartition", () => {
   });
 
   it("accepts a new epoch that starts below the sequence its checkpoint covers", () => {
-    const log = new KeeperPartition();
+    const log = new KeeperLog();
     const heads = [["one", { version: 9, digest: A }]] as const;
-    log.restore({ epoch: 3n, coveredSequence: 150, inputs: inputs(1), rendered: undefined, heads });
+    finish(log.restore({ epoch: 3n, coveredSequence: 150, inputs: inputs(1), parts: [heads] }));
     const [begin] = buildEpochRecords(4n, "went back", heads, inputs(1));
     expect(
       log.fold(begin?.record ?? { case: undefined }, { sequence: 101, timeUnixMs: 1 }),
     ).toBeDefined();
     expect(log.lastSequence).toBe(101);
-    expect(store(log, finish(advancesOf(whole(part({ one: B })), log, all)), 1)).toBe(102);
+    expect(store(log, finish(advancesOf(whole(part({ one: B })), log)), 1)).toBe(102);
     expect(log.heads.get("one")?.version).toBe(10);
   });
 
   it("uses records below a checkpoint only for the history", () => {
-    const log = new KeeperPartition();
+    const log = new KeeperLog();
     const source = logWith({});
     const frame = {
       epoch: 1n,
@@ -289,18 +311,11 @@ describe("KeeperPartition", () => {
       rendered: undefined,
       timeUnixMs: 1,
     };
-    const [record] = buildBatchRecords(
-      frame,
-      finish(advancesOf(whole(part({ one: A })), source, all)),
+    const [record] = buildBatchRecords(frame, finish(advancesOf(whole(part({ one: A })), source)));
+    const parts = [[["one", { version: 2, digest: B }]]];
+    finish(
+      log.restore({ epoch: 1n, coveredSequence: 50, inputs: inputs(1), parts, timeUnixMs: 1 }),
     );
-    log.restore({
-      epoch: 1n,
-      coveredSequence: 50,
-      inputs: inputs(1),
-      rendered: undefined,
-      heads: [["one", { version: 2, digest: B }]],
-      timeUnixMs: 1,
-    });
     expect(
       log.fold(record?.record ?? { case: undefined }, { sequence: 40, timeUnixMs: 1 }),
     ).toBeUndefined();

@@ -1,22 +1,20 @@
 import { type Task, yieldToMailbox } from "@ringwall/actor";
-import type { Advance, Advances, CompleteBatch, PartitionLog } from "@ringwall/streams";
-import { type RenderBatch, toHex } from "@ringwall/wire";
+import { WIDE_SETS_ID } from "@ringwall/rendered";
+import type { Advance, Advances, CompleteBatch, VersionLog } from "@ringwall/streams";
+import { isWorkloadId, type RenderBatch, toHex } from "@ringwall/wire";
 
 /** Workloads processed per step: about 2 ms of work. */
 const WORKLOADS_PER_STEP = 5_000;
 
 /**
  * Computes the version changes that a render batch causes. An unchanged body keeps its version and
- * a changed or renewed one gets the next. A workload without a head starts above the partition's floor, so one
- * that returns exceeds its last version even if it was forgotten. `belongs` returns whether a
- * workload is valid in this partition.
+ * a changed or renewed one gets the next. A workload without a head starts above the floor, so one
+ * that returns exceeds its last version even if it was forgotten.
  */
-export function* advancesOf(
-  batch: CompleteBatch,
-  log: PartitionLog,
-  belongs: (workload: string) => boolean,
-): Task<Advances> {
-  const named = yield* collect(batch.parts, belongs);
+export function* advancesOf(batch: CompleteBatch, log: VersionLog): Task<Advances> {
+  const isValid = (id: string) => log.heads.has(id) || isWorkloadId(id) || id === WIDE_SETS_ID;
+  const named = yield* collect(batch.parts, isValid);
+  const isWithheld = (workload: string) => log.refused.has(workload) || log.waiting.has(workload);
   for (const workload of named.renewed) {
     const digest = log.heads.get(workload)?.digest;
     if (digest && !named.set.has(workload)) named.set.set(workload, digest);
@@ -30,7 +28,7 @@ export function* advancesOf(
     const advance = advanceOf(workload, log, digest, named.renewed.has(workload));
     if (advance !== undefined) {
       advances.push(advance);
-    } else if (log.refused.has(workload) && !named.refused.has(workload)) {
+    } else if (isWithheld(workload) && !named.refused.has(workload)) {
       accepted.push(workload);
     }
   }
@@ -40,7 +38,7 @@ export function* advancesOf(
     const head = log.heads.get(workload);
     if (head !== undefined && head.digest !== "") {
       tombstones.push({ workload, version: head.version });
-    } else if (log.refused.has(workload)) {
+    } else if (isWithheld(workload)) {
       accepted.push(workload);
     }
   }
@@ -50,9 +48,8 @@ export function* advancesOf(
   const refused = [...named.refused]
     .filter(([workload, reason]) => advanced.has(workload) || log.refused.get(workload) !== reason)
     .map(([workload, reason]) => ({ workload, reason }));
-  const { strangers } = named;
-  const changedPartitions = batch.parts[0]?.changedPartitions ?? 0n;
-  return { advances, tombstones, refused, accepted, strangers, changedPartitions };
+  const waiting = [...named.waiting].filter((workload) => !log.waiting.has(workload));
+  return { advances, tombstones, refused, waiting, accepted, strangers: named.strangers };
 }
 
 interface BatchEntries {
@@ -60,18 +57,20 @@ interface BatchEntries {
   readonly removed: Set<string>;
   readonly renewed: Set<string>;
   readonly refused: Map<string, string>;
+  readonly waiting: Set<string>;
   strangers: number;
 }
 
 function* collect(
   parts: readonly RenderBatch[],
-  belongs: (workload: string) => boolean,
+  isValid: (workload: string) => boolean,
 ): Task<BatchEntries> {
   const named: BatchEntries = {
     set: new Map(),
     removed: new Set(),
     renewed: new Set(),
     refused: new Map(),
+    waiting: new Set(),
     strangers: 0,
   };
   let looked = 0;
@@ -81,7 +80,7 @@ function* collect(
       for (const workload of workloads) {
         looked += 1;
         if (looked % WORKLOADS_PER_STEP === 0) yield* yieldToMailbox();
-        if (digest.length === 32 && belongs(workload)) {
+        if (digest.length === 32 && isValid(workload)) {
           named.set.set(workload, body);
         } else {
           named.strangers += 1;
@@ -90,8 +89,12 @@ function* collect(
     }
     for (const workload of part.removed) named.removed.add(workload);
     for (const workload of part.renewed) named.renewed.add(workload);
+    for (const workload of part.waiting) {
+      if (isValid(workload)) named.waiting.add(workload);
+      else named.strangers += 1;
+    }
     for (const { workload, reason } of part.refused) {
-      if (belongs(workload)) {
+      if (isValid(workload)) {
         named.refused.set(workload, reason);
       } else {
         named.strangers += 1;
@@ -101,20 +104,23 @@ function* collect(
   return named;
 }
 
-function* findUnlisted(log: PartitionLog, named: BatchEntries): Task<string[]> {
+function* findUnlisted(log: VersionLog, named: BatchEntries): Task<string[]> {
   const gone: string[] = [];
   let looked = 0;
-  for (const workload of new Set([...log.heads.keys(), ...log.refused.keys()])) {
+  const known = new Set([...log.heads.keys(), ...log.refused.keys(), ...log.waiting.keys()]);
+  for (const workload of known) {
     looked += 1;
     if (looked % WORKLOADS_PER_STEP === 0) yield* yieldToMailbox();
-    if (!named.set.has(workload) && !named.refused.has(workload)) gone.push(workload);
+    const isListed =
+      named.set.has(workload) || named.refused.has(workload) || named.waiting.has(workload);
+    if (!isListed) gone.push(workload);
   }
   return gone;
 }
 
 function advanceOf(
   workload: string,
-  log: PartitionLog,
+  log: VersionLog,
   toDigest: string,
   isRenewed: boolean,
 ): Advance | undefined {

@@ -8,17 +8,14 @@ import {
 import { ClaimRequestSchema, InputsSchema, type VersionRecord } from "@ringwall/wire";
 import { expect, it } from "vitest";
 import { evaluateConflict } from "./conflict-verdict.ts";
-import { KeeperPartition } from "./keeper-partition.ts";
+import { KeeperLog } from "./keeper-log.ts";
 
 const inputs = create(InputsSchema, { generation: 2n, configSequence: 1n });
-const BEGIN = buildEpochRecords(
-  1n,
-  "new",
-  [["web-1", { version: 5, digest: "a".repeat(64) }]],
-  inputs,
-);
+const BEGIN = [
+  ...buildEpochRecords(1n, "new", [["web-1", { version: 5, digest: "a".repeat(64) }]], inputs),
+];
 
-/** One removal more than a partition keeps. The first has the highest version. */
+/** One removal more than the log keeps. The first has the highest version. */
 const REMOVALS = Array.from({ length: MAX_TOMBSTONES + 1 }).flatMap((_, at) =>
   buildBatchRecords(
     { epoch: 1n, inputs, before: undefined, rendered: undefined, timeUnixMs: 1 },
@@ -26,12 +23,13 @@ const REMOVALS = Array.from({ length: MAX_TOMBSTONES + 1 }).flatMap((_, at) =>
       advances: [],
       tombstones: [{ workload: `pod-${at}`, version: at === 0 ? 7 : 1 }],
       refused: [],
+      waiting: [],
       accepted: [],
     },
   ),
 );
 
-function replay(records: VersionRecord[], log = new KeeperPartition()): KeeperPartition {
+function replay(records: VersionRecord[], log = new KeeperLog()): KeeperLog {
   for (const [at, { record }] of records.entries())
     log.fold(record, { sequence: at + 1, timeUnixMs: 1 });
   return log;
@@ -39,16 +37,10 @@ function replay(records: VersionRecord[], log = new KeeperPartition()): KeeperPa
 
 it("indexes no history of a forgotten workload, also when a start replays its records", () => {
   const running = replay([...BEGIN, ...REMOVALS]);
-  const started = new KeeperPartition();
-  const heads = running.headsToStore();
-  started.restore({
-    epoch: 1n,
-    coveredSequence: running.lastSequence,
-    inputs,
-    rendered: undefined,
-    heads,
-    timeUnixMs: 1,
-  });
+  const started = new KeeperLog();
+  const parts = [running.headsToStore()];
+  const coveredSequence = running.lastSequence;
+  Array.from(started.restore({ epoch: 1n, coveredSequence, inputs, parts, timeUnixMs: 1 }));
   for (const log of [running, replay([...BEGIN, ...REMOVALS], started)]) {
     expect(log.floor).toBe(7);
     expect(log.history.newestFirst("pod-0")).toEqual([]);
@@ -58,7 +50,7 @@ it("indexes no history of a forgotten workload, also when a start replays its re
 
 it("carries the floor into a new epoch", () => {
   const before = replay([...BEGIN, ...REMOVALS]);
-  const after = replay(buildEpochRecords(2n, "lost", before.headsToStore(), inputs));
+  const after = replay([...buildEpochRecords(2n, "lost", before.headsToStore(), inputs)]);
   expect(after.floor).toBe(7);
   const versions = ({ heads }: typeof after) =>
     new Map(Array.from(heads, ([id, { version, digest }]) => [id, { version, digest }]));

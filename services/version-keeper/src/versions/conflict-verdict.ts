@@ -2,8 +2,8 @@ import {
   CLAIM_LIMIT,
   type HeadState,
   isBelow,
-  type PartitionLog,
   predatesAcceptance,
+  type VersionLog,
 } from "@ringwall/streams";
 import { type ClaimRequest, toHex } from "@ringwall/wire";
 
@@ -16,7 +16,7 @@ type ConflictVerdict =
   | { readonly kind: "fits"; readonly head: HeadState }
   /** The workload's head must move above the claimed version. */
   | { readonly kind: "move"; readonly head: HeadState; readonly toVersion: number }
-  /** The claim is too far ahead of the log for a move, so the partition must start a higher epoch. */
+  /** The claim is too far ahead of the log for a move, so the log must start a higher epoch. */
   | { readonly kind: "epoch"; readonly above: bigint }
   | {
       readonly kind: "refuse";
@@ -25,13 +25,12 @@ type ConflictVerdict =
     };
 
 /**
- * Evaluates an agent's claimed version against the partition's log. A claim can change the log only
- * if its inputs are not newer than the partition's. An agent that is ahead must wait for the
- * partition to catch up.
+ * Evaluates an agent's claimed version against the log. A claim can change the log only if its inputs
+ * are not newer than the head's. An agent that is ahead must wait for the log to catch up.
  */
 export function evaluateConflict(
   has: ClaimRequest,
-  log: PartitionLog,
+  log: VersionLog,
   nowUnixMs: number,
 ): ConflictVerdict {
   const { workload, inputs } = has;
@@ -44,7 +43,7 @@ export function evaluateConflict(
     const what = head === undefined ? "has no version" : `was removed at version ${head.version}`;
     return { kind: "refuse", code: "not_found", message: `workload ${workload} ${what}` };
   }
-  if (isBelow(log.inputs, inputs)) {
+  if (isBelow(log.inputs, inputs) || log.isBatchOpen || log.waiting.has(workload)) {
     const message = `the policy of ${workload} is from a newer commit or registry than the version-keeper has processed; try again later`;
     return { kind: "refuse", code: "refused", message };
   }
@@ -59,7 +58,7 @@ function evaluateEpoch(has: ClaimRequest, nowUnixMs: number): ConflictVerdict {
   return { kind: "refuse", code: "held", message };
 }
 
-function evaluateVersion(has: ClaimRequest, head: HeadState, log: PartitionLog): ConflictVerdict {
+function evaluateVersion(has: ClaimRequest, head: HeadState, log: VersionLog): ConflictVerdict {
   const allowed = BigInt(head.version + CLAIM_LIMIT);
   if (has.version > allowed) {
     if (predatesAcceptance(has.inputs, log.inputs)) return { kind: "epoch", above: has.epoch };

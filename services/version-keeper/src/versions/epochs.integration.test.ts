@@ -1,5 +1,4 @@
 import type { RunningService } from "@ringwall/bus";
-import { PARTITIONS } from "@ringwall/streams";
 import { type NatsServer, startNats } from "@ringwall/testkit";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { Rig } from "../testing/rig.ts";
@@ -33,7 +32,7 @@ describe("the metric of the alert RingwallEpochBegun", { timeout: 120_000 }, () 
     await rig.firstCommit();
     const countLogs = async () =>
       (await rig.bus.jsm.streams.info("rw-VERSIONS")).state.num_subjects;
-    await expect.poll(countLogs, WAIT).toBe(PARTITIONS);
+    await expect.poll(countLogs, WAIT).toBe(1);
   }, 120_000);
 
   afterEach(async () => {
@@ -46,16 +45,16 @@ describe("the metric of the alert RingwallEpochBegun", { timeout: 120_000 }, () 
   });
 
   it.each(["delete", "purge"] as const)(
-    "counts each partition after a %s of VERSIONS that no keeper saw",
+    "counts an epoch after a %s of VERSIONS that no keeper saw",
     { tags: "core" },
     async (verb) => {
       await restartAfter(() => rig.bus.jsm.streams[verb]("rw-VERSIONS"));
-      await expect.poll(countEpochs, WAIT).toBe(PARTITIONS);
+      await expect.poll(countEpochs, WAIT).toBe(1);
       expect(rig.lines.join()).toMatch(/"level":"warn".*starting a new epoch/);
     },
   );
 
-  it("counts each partition when the loss of the whole store is accepted", {
+  it("counts an epoch when the loss of the whole store is accepted", {
     tags: "core",
   }, async () => {
     const held = [await rig.headInputs()];
@@ -65,6 +64,6 @@ describe("the metric of the alert RingwallEpochBegun", { timeout: 120_000 }, () 
     });
     await rig.call("config.accept", { expect: 0n, author: "op", held });
     await rig.firstCommit();
-    await expect.poll(countEpochs, WAIT).toBe(PARTITIONS);
+    await expect.poll(countEpochs, WAIT).toBe(1);
   });
 });

@@ -1,4 +1,5 @@
 import type { Message, Task } from "@ringwall/actor";
+import { names } from "@ringwall/streams";
 import { describe, expect, it } from "vitest";
 import type { KeeperContext } from "../context.ts";
 import { FencedAppender } from "./fenced-appender.ts";
@@ -7,8 +8,8 @@ const RECORD = { payload: new Uint8Array(), headers: {} };
 
 function bench() {
   const suspicions: string[] = [];
-  const context = { nextWrite: () => "mine:2" } as unknown as KeeperContext;
-  const end = new FencedAppender(context, "rw.version.0", (reason) => suspicions.push(reason));
+  const context = { names: names(), nextWrite: () => "mine:2" } as unknown as KeeperContext;
+  const end = new FencedAppender(context, (reason) => suspicions.push(reason));
   end.setTail({ sequence: 7, write: "mine:1" });
   return { end, suspicions };
 }
@@ -33,7 +34,7 @@ function run(task: Task<number>, answers: readonly object[]) {
 const stored = { kind: "appended", tag: "t", sequence: 9 };
 
 function standing(write: string) {
-  const record = { subject: "rw.version.0", sequence: 7, headers: { "Rw-Write": write } };
+  const record = { subject: "rw.version.log", sequence: 7, headers: { "Rw-Write": write } };
   return { kind: "read", tag: "t", record };
 }
 

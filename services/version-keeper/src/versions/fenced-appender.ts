@@ -1,18 +1,17 @@
 import { EffectFailed, readAt, type Task } from "@ringwall/actor";
 import { append, HEADER, type Write } from "@ringwall/streams";
 import type { KeeperContext } from "../context.ts";
-import type { LogEnd } from "./open-partition.ts";
+import type { LogEnd } from "./open-log.ts";
 
 type LogTail = Pick<LogEnd, "sequence" | "write">;
 
 /**
- * Tracks the last record of a partition's log, which fences the next write. A sequence number alone
+ * Tracks the last record of the log, which fences the next write. A sequence number alone
  * cannot distinguish two incarnations of the log. After a reconnect, the record's write id is
  * therefore verified before the next write, and after any write that was in flight.
  */
 export class FencedAppender {
   readonly #context: KeeperContext;
-  readonly #subject: string;
   readonly #suspect: (reason: string) => void;
   #tail: LogTail = { sequence: 0, write: "" };
   #needsVerification = false;
@@ -21,9 +20,8 @@ export class FencedAppender {
    * `suspect` is called with the reason when the log turns out to differ from the one that was
    * read.
    */
-  constructor(context: KeeperContext, subject: string, suspect: (reason: string) => void) {
+  constructor(context: KeeperContext, suspect: (reason: string) => void) {
     this.#context = context;
-    this.#subject = subject;
     this.#suspect = suspect;
   }
 
@@ -52,7 +50,8 @@ export class FencedAppender {
     const write = this.#context.nextWrite();
     const { sequence } = before;
     const fence = { sequence, write };
-    const stored = yield* append({ stream: "VERSIONS", subject: this.#subject, fence, ...record });
+    const subject = this.#context.names.versions;
+    const stored = yield* append({ stream: "VERSIONS", subject, fence, ...record });
     this.#tail = { sequence: stored, write };
     yield* this.#verify(before);
     return stored;

@@ -37,6 +37,11 @@ export class HistoryIndex {
     this.#removals.delete(workload);
   }
 
+  /** Forgets the workloads that have no head. */
+  keepOnly(heads: ReadonlyMap<string, unknown>): void {
+    for (const workload of this.#sequences.keys()) if (!heads.has(workload)) this.forget(workload);
+  }
+
   /** Forgets the removed workloads whose records all precede the log's first sequence. */
   forgetRemovedBefore(firstSequence: number): void {
     for (const [workload, sequence] of this.#removals) {

@@ -1,19 +1,18 @@
 import type { StoredRecord } from "@ringwall/actor";
-import type { RenderedReader } from "./rendered-reader.ts";
+import type { KeeperContext } from "../context.ts";
 
-/** Maximum queued batches per partition. Further ones are read later. */
+/** Maximum queued records. Further ones are read later. */
 const MAX_RECORDS = 1_000;
 
-/** Maximum total size of the queued batches. */
+/** Maximum total size of the queued records. */
 const MAX_BYTES = 8 * 1024 * 1024;
 
 /**
- * A bounded queue over one partition of RENDERED. When the queue is full, reading pauses and
+ * A bounded queue over RENDERED. When the queue is full, reading pauses and
  * resumes at the same position once it has drained.
  */
 export class RenderedQueue {
-  readonly #reader: RenderedReader;
-  readonly #subject: string;
+  readonly #context: KeeperContext;
   readonly #changed: () => void;
   #records: StoredRecord[] = [];
   #bytes = 0;
@@ -23,19 +22,14 @@ export class RenderedQueue {
   #lost = false;
 
   /** `changed` is called for each new batch, and when the stream is recreated or rolled back. */
-  constructor(reader: RenderedReader, subject: string, changed: () => void) {
-    this.#reader = reader;
-    this.#subject = subject;
+  constructor(context: KeeperContext, changed: () => void) {
+    this.#context = context;
     this.#changed = changed;
   }
 
   /** True if the stream was recreated or rolled back. */
   get isLost(): boolean {
     return this.#lost;
-  }
-
-  get isEmpty(): boolean {
-    return this.#records.length === 0;
   }
 
   /** Clears the queue and starts reading at sequence `from`. */
@@ -67,13 +61,17 @@ export class RenderedQueue {
   }
 
   #follow(from: number): void {
-    this.#stop = this.#reader.follow(this.#subject, from, {
-      record: (record) => this.#add(record),
-      lost: () => {
-        this.#lost = true;
-        this.#changed();
+    const { tasks, names } = this.#context;
+    this.#stop = tasks.follow(
+      { stream: "RENDERED", filters: [names.rendered], from },
+      {
+        record: (record) => this.#add(record),
+        lost: () => {
+          this.#lost = true;
+          this.#changed();
+        },
       },
-    });
+    );
   }
 
   #add(record: StoredRecord): void {

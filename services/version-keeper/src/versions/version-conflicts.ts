@@ -1,8 +1,8 @@
-import { type Advance, encodeHead, type PartitionLog } from "@ringwall/streams";
+import { type Advance, encodeHead, type VersionLog } from "@ringwall/streams";
 import type { CallResponseInit, ClaimRequest } from "@ringwall/wire";
 import { evaluateConflict } from "./conflict-verdict.ts";
 
-/** Maximum pending conflicts per partition. */
+/** Maximum pending conflicts. */
 const MAX_PENDING = 4_096;
 
 /** Maximum conflicts resolved in one record. */
@@ -27,7 +27,7 @@ export interface ConflictResolution {
   readonly decided: readonly (Waiting & { readonly moved: boolean })[];
 }
 
-/** Queues a partition's version conflicts: agents' claims that contradict the log. */
+/** Queues version conflicts: agents' claims that contradict the log. */
 export class VersionConflicts {
   #waiting: Waiting[] = [];
 
@@ -57,7 +57,7 @@ export class VersionConflicts {
    * immediately. If `mayBegin` is false, claims that need a new epoch are rejected as
    * `unavailable`.
    */
-  evaluate(log: PartitionLog, nowUnixMs: number, mayBegin: boolean): ConflictResolution {
+  evaluate(log: VersionLog, nowUnixMs: number, mayBegin: boolean): ConflictResolution {
     const moves = new Map<string, Advance>();
     const decided: (Waiting & { moved: boolean })[] = [];
     const again: Waiting[] = [];
@@ -103,7 +103,7 @@ export class VersionConflicts {
 }
 
 /** Replies to resolved claims with their workloads' current heads. */
-export function replyToClaims(log: PartitionLog, { decided }: ConflictResolution): void {
+export function replyToClaims(log: VersionLog, { decided }: ConflictResolution): void {
   for (const { request, reply, moved } of decided) {
     const head = log.heads.get(request.workload);
     reply({ epoch: log.epoch, moved, head: head && encodeHead(request.workload, head) });

@@ -4,10 +4,9 @@ import { eventually, type NatsServer, startNats } from "@ringwall/testkit";
 import { ClaimRequestSchema, ClaimResponseSchema } from "@ringwall/wire";
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from "vitest";
 import { Rig, serviceFile } from "../testing/rig.ts";
-import { body, inputsAt, StubRenderer, workloadsOf } from "../testing/stub-renderer.ts";
+import { body, inputsAt, StubRenderer } from "../testing/stub-renderer.ts";
 
-const PARTITION = 7;
-const [A = "", B = ""] = workloadsOf(PARTITION, 2);
+const [A, B] = ["web-1", "web-2"];
 
 describe("version assignment", () => {
   let nats: NatsServer;
@@ -33,25 +32,25 @@ describe("version assignment", () => {
     const inputs = await rig.firstCommit();
     await rig.registryTo(100);
     await rig.says(keeper, "");
-    await renderer.awaitRequest(PARTITION);
+    await renderer.awaitRequest();
     return { keeper, inputs };
   }
 
   it("assigns the next version to a changed body, and none to an unchanged one", async () => {
     const { inputs } = await ready();
     const at = (revision: number) => inputsAt(inputs, revision);
-    await renderer.emit(PARTITION, {
+    await renderer.emit({
       inputs: at(1),
       full: true,
       set: { [A]: body(), [B]: body("10.0.0.1") },
     });
     await rig.hasSteps(A, "0>1");
-    await renderer.emit(PARTITION, { inputs: at(2), set: { [A]: body("10.0.0.2") } });
-    await renderer.emit(PARTITION, { inputs: at(3), set: { [A]: body("10.0.0.2"), [B]: body() } });
-    await renderer.emit(PARTITION, { inputs: at(4), set: { [A]: body() } });
+    await renderer.emit({ inputs: at(2), set: { [A]: body("10.0.0.2") } });
+    await renderer.emit({ inputs: at(3), set: { [A]: body("10.0.0.2"), [B]: body() } });
+    await renderer.emit({ inputs: at(4), set: { [A]: body() } });
     await rig.hasSteps(A, "0>1", "1>2", "2>3");
     await rig.hasSteps(B, "0>1", "1>2");
-    const records = await rig.versions(PARTITION);
+    const records = await rig.versions();
     expect(records.map(({ record }) => record.case)).toEqual([
       "epochBegin",
       ...Array(4).fill("batch"),
@@ -63,30 +62,30 @@ describe("version assignment", () => {
   it("writes a tombstone for a removal and keeps counting when the workload returns", async () => {
     const { inputs } = await ready();
     const at = (revision: number) => inputsAt(inputs, revision);
-    await renderer.emit(PARTITION, {
+    await renderer.emit({
       inputs: at(1),
       full: true,
       set: { [A]: body(), [B]: body() },
     });
-    await renderer.emit(PARTITION, { inputs: at(2), removed: [A] });
+    await renderer.emit({ inputs: at(2), removed: [A] });
     await rig.hasSteps(A, "0>1", "gone@1");
     expect((await rig.policy(A)).error?.code).toBe("not_found");
-    await renderer.emit(PARTITION, { inputs: at(3), set: { [A]: body() } });
+    await renderer.emit({ inputs: at(3), set: { [A]: body() } });
     await rig.hasSteps(A, "0>1", "gone@1", "1>2");
-    await renderer.emit(PARTITION, { inputs: at(4), full: true, set: { [A]: body() } });
+    await renderer.emit({ inputs: at(4), full: true, set: { [A]: body() } });
     await rig.hasSteps(B, "0>1", "gone@1");
   });
 
   it("ignores a batch with older inputs, then requests and waits for a full batch", async () => {
     const { inputs } = await ready({ "want-full-ms": "50" });
     const at = (revision: number) => inputsAt(inputs, revision);
-    await renderer.emit(PARTITION, { inputs: at(5), full: true, set: { [A]: body() } });
+    await renderer.emit({ inputs: at(5), full: true, set: { [A]: body() } });
     await rig.hasSteps(A, "0>1");
-    renderer.wanted.length = 0;
-    await renderer.emit(PARTITION, { inputs: at(4), set: { [A]: body("10.0.0.1") } });
-    await eventually("a full batch is wanted", () => renderer.wanted.includes(PARTITION));
-    await renderer.emit(PARTITION, { inputs: at(6), set: { [A]: body("10.0.0.2") } });
-    await renderer.emit(PARTITION, { inputs: at(7), full: true, set: { [A]: body("10.0.0.3") } });
+    renderer.isWanted = false;
+    await renderer.emit({ inputs: at(4), set: { [A]: body("10.0.0.1") } });
+    await eventually("a full batch is wanted", () => renderer.isWanted);
+    await renderer.emit({ inputs: at(6), set: { [A]: body("10.0.0.2") } });
+    await renderer.emit({ inputs: at(7), full: true, set: { [A]: body("10.0.0.3") } });
     await rig.hasSteps(A, "0>1", "1>2");
     expect((await rig.policy(A)).policy?.inboundRules[0]?.peerCidrs).toEqual(["10.0.0.3/32"]);
   });
@@ -106,30 +105,30 @@ describe("version assignment", () => {
     first.count = 2;
     second.count = 2;
     second.index = 1;
-    await renderer.append(PARTITION, first);
-    await renderer.append(PARTITION, first);
-    await renderer.append(PARTITION, second);
+    await renderer.append(first);
+    await renderer.append(first);
+    await renderer.append(second);
     await rig.hasSteps(A, "0>1");
     await rig.hasSteps(B, "0>1");
-    expect(await rig.versions(PARTITION)).toHaveLength(2);
+    expect(await rig.versions()).toHaveLength(2);
   });
 
   it("keeps the version of a refused workload and records when the refusal ends", async () => {
     const { inputs } = await ready();
     const at = (revision: number) => inputsAt(inputs, revision);
-    await renderer.emit(PARTITION, { inputs: at(1), full: true, set: { [A]: body() } });
-    await renderer.emit(PARTITION, { inputs: at(2), refused: { [A]: "too many peers" } });
-    await renderer.emit(PARTITION, { inputs: at(3), set: { [A]: body() } });
-    await eventually("three batches", async () => (await rig.versions(PARTITION)).length === 4);
+    await renderer.emit({ inputs: at(1), full: true, set: { [A]: body() } });
+    await renderer.emit({ inputs: at(2), refused: { [A]: "too many peers" } });
+    await renderer.emit({ inputs: at(3), set: { [A]: body() } });
+    await eventually("three batches", async () => (await rig.versions()).length === 4);
     await rig.hasSteps(A, "0>1");
-    const [, , refused, accepted] = await rig.versions(PARTITION);
+    const [, , refused, accepted] = await rig.versions();
     expect(refused?.record.value).toMatchObject({ refused: [{ workload: A }] });
     expect(accepted?.record.value).toMatchObject({ accepted: [A] });
   });
 
   it("creates no versions on a restart", async () => {
     const { keeper, inputs } = await ready();
-    await renderer.emit(PARTITION, {
+    await renderer.emit({
       inputs: inputsAt(inputs, 1),
       full: true,
       set: { [A]: body(), [B]: body("10.0.0.9") },
@@ -138,8 +137,8 @@ describe("version assignment", () => {
     await rig.end(keeper);
     const before = (await rig.bus.jsm.streams.info("rw-VERSIONS")).state.last_seq;
     await rig.says(await rig.keeper(), "");
-    await renderer.emit(PARTITION, { inputs: inputsAt(inputs, 2) });
-    await eventually("the next batch", async () => (await rig.versions(PARTITION)).length === 3);
+    await renderer.emit({ inputs: inputsAt(inputs, 2) });
+    await eventually("the next batch", async () => (await rig.versions()).length === 3);
     await rig.hasSteps(A, "0>1");
     expect((await rig.bus.jsm.streams.info("rw-VERSIONS")).state.last_seq).toBe(before + 1);
   });
@@ -147,10 +146,10 @@ describe("version assignment", () => {
   it("serves old policies and a history of changes", async () => {
     const { inputs } = await ready();
     const at = (revision: number) => inputsAt(inputs, revision);
-    await renderer.emit(PARTITION, { inputs: at(1), full: true, set: { [A]: body("10.0.0.1") } });
-    await renderer.emit(PARTITION, { inputs: at(2), set: { [A]: body("10.0.0.1", "10.0.0.2") } });
-    await renderer.emit(PARTITION, { inputs: at(3), removed: [A] });
-    await renderer.emit(PARTITION, { inputs: at(4), set: { [A]: body() } });
+    await renderer.emit({ inputs: at(1), full: true, set: { [A]: body("10.0.0.1") } });
+    await renderer.emit({ inputs: at(2), set: { [A]: body("10.0.0.1", "10.0.0.2") } });
+    await renderer.emit({ inputs: at(3), removed: [A] });
+    await renderer.emit({ inputs: at(4), set: { [A]: body() } });
     await rig.hasSteps(A, "0>1", "1>2", "gone@2", "2>3");
     const history = await rig.history(A);
     expect(
@@ -176,7 +175,7 @@ describe("version assignment", () => {
       { length: 40_000 },
       (_, n) => `10.${n >> 16}.${(n >> 8) & 255}.${n & 255}`,
     );
-    await renderer.emit(PARTITION, {
+    await renderer.emit({
       inputs: inputsAt(inputs, 1),
       full: true,
       set: { [A]: body(...peers) },
@@ -192,7 +191,7 @@ describe("version assignment", () => {
 
   it("reports missing content in the history, and requests it again for a head", async () => {
     const { inputs } = await ready();
-    await renderer.emit(PARTITION, {
+    await renderer.emit({
       inputs: inputsAt(inputs, 1),
       full: true,
       set: { [A]: body() },
@@ -213,7 +212,7 @@ describe("version assignment", () => {
 
   it("moves only the claiming workload above a version claim that contradicts the log", async () => {
     const { inputs } = await ready();
-    await renderer.emit(PARTITION, {
+    await renderer.emit({
       inputs: inputsAt(inputs, 5),
       full: true,
       set: { [A]: body(), [B]: body() },
@@ -228,7 +227,7 @@ describe("version assignment", () => {
         digest: other,
         inputs: inputsAt(inputs, revision),
       });
-      const subject = `${rig.bus.names.internal("version.claim")}.${PARTITION}`;
+      const subject = rig.bus.names.internal("version.claim");
       const payload = toBinary(ClaimRequestSchema, request);
       const answer = await rig.bus.nc.request(subject, payload, { timeout: 5_000 });
       return fromBinary(ClaimResponseSchema, answer.data);
@@ -240,20 +239,20 @@ describe("version assignment", () => {
     expect(await claim(2 ** 21, 5)).toMatchObject({ error: { code: "held" } });
     await rig.hasSteps(A, "0>1", "1>10", "10>11");
     await rig.hasSteps(B, "0>1");
-    await renderer.emit(PARTITION, { inputs: inputsAt(inputs, 6), set: { [A]: body("10.0.0.1") } });
+    await renderer.emit({ inputs: inputsAt(inputs, 6), set: { [A]: body("10.0.0.1") } });
     await rig.hasSteps(A, "0>1", "1>10", "10>11", "11>12");
   });
 
   it("continues with the inputs of a new commit", async () => {
     const { inputs } = await ready();
-    await renderer.emit(PARTITION, {
+    await renderer.emit({
       inputs: inputsAt(inputs, 1),
       full: true,
       set: { [A]: body() },
     });
     await rig.commit([serviceFile("api", 80)]);
     const next = await rig.headInputs();
-    await renderer.emit(PARTITION, { inputs: inputsAt(next, 1), set: { [A]: body("10.0.0.1") } });
+    await renderer.emit({ inputs: inputsAt(next, 1), set: { [A]: body("10.0.0.1") } });
     await rig.hasSteps(A, "0>1", "1>2");
   });
 
@@ -261,49 +260,49 @@ describe("version assignment", () => {
     const { keeper, inputs } = await ready({ "want-full-ms": "50" });
     const at = (revision: number) => inputsAt(inputs, revision);
     const set = { [A]: body("10.0.0.1"), [B]: body() };
-    await renderer.emit(PARTITION, { inputs: at(1), full: true, set });
+    await renderer.emit({ inputs: at(1), full: true, set });
     await rig.hasSteps(A, "0>1");
     const recreate = async () => {
-      renderer.wanted.length = 0;
+      renderer.isWanted = false;
       const { config } = await rig.bus.jsm.streams.info("rw-RENDERED");
       await rig.bus.jsm.streams.delete("rw-RENDERED");
       await rig.bus.jsm.streams.add(config);
     };
     await recreate();
-    await eventually("a full batch is wanted", () => renderer.wanted.includes(PARTITION));
-    await renderer.emit(PARTITION, { inputs: at(2), set: { [A]: body("10.0.0.2") } });
-    await renderer.emit(PARTITION, { inputs: at(3), full: true, set: { [A]: body("10.0.0.3") } });
+    await eventually("a full batch is wanted", () => renderer.isWanted);
+    await renderer.emit({ inputs: at(2), set: { [A]: body("10.0.0.2") } });
+    await renderer.emit({ inputs: at(3), full: true, set: { [A]: body("10.0.0.3") } });
     await rig.hasSteps(A, "0>1", "1>2");
     await rig.hasSteps(B, "0>1", "gone@1");
     await rig.end(keeper);
     await recreate();
     await rig.says(await rig.keeper({ "want-full-ms": "50" }), "");
-    await eventually("a full batch is wanted", () => renderer.wanted.includes(PARTITION));
-    await renderer.emit(PARTITION, { inputs: at(4), full: true, set: { [A]: body("10.0.0.3") } });
-    await renderer.emit(PARTITION, { inputs: at(5), set: { [A]: body("10.0.0.4") } });
+    await eventually("a full batch is wanted", () => renderer.isWanted);
+    await renderer.emit({ inputs: at(4), full: true, set: { [A]: body("10.0.0.3") } });
+    await renderer.emit({ inputs: at(5), set: { [A]: body("10.0.0.4") } });
     await rig.hasSteps(A, "0>1", "1>2", "2>3");
   });
 
   it("requests a full batch when batches were purged before it read them", async () => {
     const { keeper, inputs } = await ready({ "want-full-ms": "50" });
     const at = (revision: number) => inputsAt(inputs, revision);
-    await renderer.emit(PARTITION, {
+    await renderer.emit({
       inputs: at(1),
       full: true,
       set: { [A]: body(), [B]: body() },
     });
     await rig.hasSteps(A, "0>1");
     await rig.end(keeper);
-    await renderer.emit(PARTITION, { inputs: at(2), set: { [A]: body("10.0.0.2") } });
-    await renderer.emit(PARTITION, { inputs: at(3), set: { [B]: body("10.0.0.3") } });
-    const filter = rig.bus.names.rendered(PARTITION);
+    await renderer.emit({ inputs: at(2), set: { [A]: body("10.0.0.2") } });
+    await renderer.emit({ inputs: at(3), set: { [B]: body("10.0.0.3") } });
+    const filter = rig.bus.names.rendered;
     await rig.bus.jsm.streams.purge("rw-RENDERED", { filter, keep: 1 });
-    renderer.wanted.length = 0;
+    renderer.isWanted = false;
     await rig.says(await rig.keeper({ "want-full-ms": "50" }), "");
-    await eventually("a full batch is wanted", () => renderer.wanted.includes(PARTITION));
+    await eventually("a full batch is wanted", () => renderer.isWanted);
     await rig.hasSteps(B, "0>1");
     const set = { [A]: body("10.0.0.2"), [B]: body("10.0.0.3") };
-    await renderer.emit(PARTITION, { inputs: at(3), full: true, set });
+    await renderer.emit({ inputs: at(3), full: true, set });
     await rig.hasSteps(A, "0>1", "1>2");
     await rig.hasSteps(B, "0>1", "1>2");
   });

@@ -1,7 +1,7 @@
 import { fromBinary } from "@bufbuild/protobuf";
 import type { Effect, Message, StoredRecord } from "@ringwall/actor";
 import { WIDE_SETS_ID } from "@ringwall/rendered";
-import { PARTITIONS, partitionOf, type StreamName } from "@ringwall/streams";
+import type { StreamName } from "@ringwall/streams";
 import type { SimBus } from "@ringwall/testkit";
 import { type Inputs, RenderBatchSchema } from "@ringwall/wire";
 import type { Host, HostWatcher } from "../host/host.ts";
@@ -17,8 +17,7 @@ import { PromiseChecks } from "./promise-checks.ts";
 import { RefusalChecks } from "./refusal-checks.ts";
 import { RegistryOracle } from "./registry-oracle.ts";
 import { RenderOracle } from "./render-oracle.ts";
-import { UnchangedChecks } from "./unchanged-checks.ts";
-import { type LogHead, type PartitionFold, VersionOracle } from "./version-oracle.ts";
+import { type LogHead, VersionOracle } from "./version-oracle.ts";
 import { Violation } from "./violation.ts";
 import { WideOracle } from "./wide-oracle.ts";
 
@@ -39,15 +38,14 @@ export class Checker implements HostWatcher {
   readonly openings: OpeningChecks;
   readonly guests: GuestChecks;
   readonly refusals = new RefusalChecks();
-  readonly #unchanged = new UnchangedChecks();
   readonly #histories: HistoryChecks | undefined;
   readonly #bus: SimBus;
   readonly #agentHead: string;
   readonly #hosts = new Map<string, Host>();
   /** Hosts that have written a policy to disk since the last `settleHosts()`. */
   readonly #wrote = new Set<Host>();
-  /** Inputs of the last batch of each partition. */
-  readonly #batchInputs = new Map<string, Inputs>();
+  /** Inputs of the last batch in RENDERED. */
+  #batchInputs: Inputs | undefined;
   /** Number of times RENDERED was recreated or rolled back. */
   #renderedLives = 0;
   #rendersChecked = 0;
@@ -141,8 +139,7 @@ export class Checker implements HostWatcher {
           break;
         case "RENDERED":
           this.versions.renderedRegressed();
-          this.#batchInputs.clear();
-          this.#unchanged.regressed();
+          this.#batchInputs = undefined;
           this.#renderedLives += 1;
           break;
         default:
@@ -220,39 +217,26 @@ export class Checker implements HostWatcher {
         break;
       }
       case "RENDERED":
-        if (record.subject === this.#bus.names.renderedUnchanged) {
-          this.#unchanged.take(record);
-          for (let partition = 0; partition < PARTITIONS; partition += 1) {
-            this.#checkUnchanged(partition, record);
-          }
-        } else {
-          this.#checkBatchOrder(record);
-        }
+        this.#checkBatchOrder(record);
         break;
       case "STATUS":
         this.guests.shown(record);
         break;
-      case "VERSIONS": {
-        const fold = this.versions.take(record);
-        if (fold !== undefined) {
-          const partition = Number(record.subject.slice(record.subject.lastIndexOf(".") + 1));
-          this.#checkRender(fold, partition, fold.inputs, record);
-          this.#checkUnchanged(partition, record);
-        }
+      case "VERSIONS":
+        if (this.versions.take(record)) this.#checkRender(record);
         break;
-      }
       default:
         break;
     }
   }
 
   /**
-   * Checks that a partition's batches never go back to older inputs, as they would if a lagging or
+   * Checks that batches never go back to older inputs, as they would if a lagging or
    * deposed renderer wrote after a newer one.
    */
   #checkBatchOrder(record: StoredRecord): void {
     const { inputs } = fromBinary(RenderBatchSchema, record.payload);
-    const last = this.#batchInputs.get(record.subject);
+    const last = this.#batchInputs;
     if (inputs === undefined) return;
     if (last !== undefined && isBelow(inputs, last)) {
       if (this.#renderedLives > 0) {
@@ -263,42 +247,19 @@ export class Checker implements HostWatcher {
       const words = `RENDERED ${record.sequence} is of inputs ${inputsText(inputs)}`;
       throw new Violation("I10", `${words}, after ${inputsText(last)}`);
     }
-    this.#batchInputs.set(record.subject, inputs);
-  }
-
-  /**
-   * Returns a partition's newest inputs, from its version log or from a later "unchanged" record.
-   */
-  reached(partition: number): Inputs | undefined {
-    const fold = this.versions.partition(this.#bus.names.version(partition));
-    const said = this.#unchanged.inputs(partition, fold);
-    return said !== undefined && (fold.inputs === undefined || isBelow(fold.inputs, said))
-      ? said
-      : fold.inputs;
+    this.#batchInputs = inputs;
   }
 
   /** Returns a workload's current head in the version log, with the digest of its whole policy. */
   head(workload: string): LogHead | undefined {
-    const partition = this.partitionOf(workload);
-    const head = this.versions.partition(this.#bus.names.version(partition)).heads.get(workload);
-    if (!head?.digest) return head;
-    return { ...head, digest: this.wide.wholeAt(head.digest, this.reached(partition)) };
+    const { heads, inputs } = this.versions.fold;
+    const head = heads.get(workload);
+    return head?.digest ? { ...head, digest: this.wide.wholeAt(head.digest, inputs) } : head;
   }
 
-  /** Checks that a partition reported as unchanged matches a full render of the newer inputs. */
-  #checkUnchanged(partition: number, record: StoredRecord): void {
-    const fold = this.versions.partition(this.#bus.names.version(partition));
-    const said = this.#unchanged.inputs(partition, fold);
-    if (said !== undefined) this.#checkRender(fold, partition, said, record);
-  }
-
-  /** Checks that a partition's heads match a full render of `inputs`. */
-  #checkRender(
-    fold: PartitionFold,
-    partition: number,
-    inputs: Inputs | undefined,
-    record: StoredRecord,
-  ): void {
+  /** Checks that the heads match a full render of the log's inputs. */
+  #checkRender(record: StoredRecord): void {
+    const { heads, waiting, inputs } = this.versions.fold;
     if (inputs === undefined) return;
     const tree = this.config.tree(hex(inputs.commitId));
     if (tree === undefined) {
@@ -309,9 +270,9 @@ export class Checker implements HostWatcher {
     let difference = "";
     for (const state of states.toReversed()) {
       const bodies = this.renders.bodies(tree, state);
-      difference = this.differenceFrom(fold, partition, bodies, inputs);
+      difference = this.differenceFrom(bodies, inputs);
       if (difference === "") {
-        this.guests.rendered(fold.heads.keys(), state, bodies);
+        this.guests.rendered(new Set(heads.keys()).difference(waiting), state, bodies);
         return;
       }
     }
@@ -320,17 +281,13 @@ export class Checker implements HostWatcher {
   }
 
   /**
-   * Describes the first difference between a full render and a partition's heads with the wide sets of
-   * `inputs`, or returns "".
+   * Describes the first difference between a full render and the heads with the wide sets of `inputs`, or
+   * returns "". Workloads that wait don't count.
    */
-  differenceFrom(
-    fold: PartitionFold,
-    partition: number,
-    bodies: ReadonlyMap<string, string | undefined>,
-    inputs: Inputs,
-  ): string {
+  differenceFrom(bodies: ReadonlyMap<string, string | undefined>, inputs: Inputs): string {
+    const { fold } = this.versions;
     for (const [workload, { digest }] of fold.heads) {
-      if (digest === "" || workload === WIDE_SETS_ID) continue;
+      if (digest === "" || workload === WIDE_SETS_ID || fold.waiting.has(workload)) continue;
       const [whole, wanted] = [this.wide.wholeAt(digest, inputs), bodies.get(workload)];
       if (wanted !== whole) {
         return `${workload} has ${short(whole)}, a full render gives ${short(wanted ?? "")}`;
@@ -338,25 +295,10 @@ export class Checker implements HostWatcher {
     }
     for (const [workload, digest] of bodies) {
       const head = fold.heads.get(workload)?.digest ?? "";
-      if (head === "" && digest !== undefined && this.partitionOf(workload) === partition) {
+      if (head === "" && digest !== undefined && !fold.waiting.has(workload)) {
         return `${workload} has no body, a full render gives ${short(digest)}`;
       }
     }
     return "";
   }
-
-  /** Returns a workload's partition (memoized). */
-  readonly partitionOf: (workload: string) => number = memo(partitionOf);
-}
-
-function memo(of: (workload: string) => number): (workload: string) => number {
-  const known = new Map<string, number>();
-  return (workload) => {
-    let partition = known.get(workload);
-    if (partition === undefined) {
-      partition = of(workload);
-      known.set(workload, partition);
-    }
-    return partition;
-  };
 }

@@ -27,7 +27,7 @@ export class GuestChecks {
   readonly #hosts = new Map<string, GuestHostChecks>();
   /** Each guest, instance and host that REGISTRY ever had together. */
   readonly #assigned = new Set<string>();
-  /** Each guest, instance and body of the renders that a partition was checked against. */
+  /** Each guest, instance and body of the renders that the log was checked against. */
   readonly #rendered = new Set<string>();
 
   constructor(deps: GuestCheckDeps) {
@@ -59,7 +59,7 @@ export class GuestChecks {
     }
   }
 
-  /** Notes that a partition's heads for `guests` equal the render of a registry state. */
+  /** Notes that the heads for `guests` equal the render of a registry state. */
   rendered(guests: Iterable<string>, state: RegistryState, bodies: Bodies): void {
     for (const guest of guests) {
       this.#rendered.add(`${guest} ${state.instances.get(guest)} ${bodies.get(guest)}`);

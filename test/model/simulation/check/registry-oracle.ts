@@ -252,7 +252,7 @@ const PRESENCES: Readonly<Record<Presence, WorkloadSpec["presence"]>> = {
 /** Converts a stored workload record to render input. */
 export function specOf(record: WorkloadRecord): WorkloadSpec {
   const { id, labels, addresses, rows, outbounds, presence, enforced } = record;
-  const { keys, draining, silence, check } = record;
+  const { keys, draining, silence, check, host } = record;
   return {
     id,
     labels,
@@ -262,7 +262,8 @@ export function specOf(record: WorkloadRecord): WorkloadSpec {
     presence: PRESENCES[presence] ?? "live",
     enforced,
     ...(presence === Presence.EXPIRED && keys.length > 0 && !draining && { mayReturn: true }),
-    ...(presence === Presence.EXPIRED && keys.length > 0 && { isLapsed: true }),
+    ...(presence === Presence.EXPIRED && (keys.length > 0 || host !== "") && { isLapsed: true }),
+    ...(host !== "" && { host }),
     ...(silence === Silence.STOPPED && { silence: "stopped" }),
     ...(silence === Silence.SILENT && { silence: "silent" }),
     ...(check && { passing: check.passing }),

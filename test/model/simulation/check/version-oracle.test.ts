@@ -4,7 +4,7 @@ import { VersionRecordSchema } from "@ringwall/wire";
 import { describe, expect, it } from "vitest";
 import { VersionOracle } from "./version-oracle.ts";
 
-const LOG = "rw.version.0";
+const LOG = "rw.version.log";
 
 type Content = NonNullable<MessageInitShape<typeof VersionRecordSchema>["record"]>;
 
@@ -41,7 +41,7 @@ describe("VersionOracle", () => {
     // and 4.
     oracle.regressed(later.slice(1));
 
-    const { epoch, heads } = oracle.partition(LOG);
+    const { epoch, heads } = oracle.fold;
     expect(epoch).toBe(1n);
     expect([...heads.keys()]).toEqual(["api-1", "web-1", "web-2"]);
   });
@@ -53,7 +53,7 @@ describe("VersionOracle", () => {
     oracle.regressed([]);
     oracle.take(begin(1, 2n));
 
-    expect(oracle.partition(LOG).heads.size).toBe(0);
+    expect(oracle.fold.heads.size).toBe(0);
   });
 
   it("ignores a batch from an earlier incarnation that is appended to the replacement log", () => {
@@ -65,7 +65,7 @@ describe("VersionOracle", () => {
 
     expect(oracle.take(first(4, 2n, "web-2"))).toBeUndefined();
 
-    expect([...oracle.partition(LOG).heads.keys()]).toEqual(["web-1"]);
+    expect([...oracle.fold.heads.keys()]).toEqual(["web-1"]);
   });
 
   it("rejects a batch of a lower epoch in a log that was never rolled back", () => {

@@ -17,10 +17,12 @@ export interface LogHead {
   readonly digest: string;
 }
 
-/** The state that results from replaying one partition's version log. */
-export interface PartitionFold {
+/** The state that results from replaying the version log. */
+export interface LogFold {
   epoch: bigint;
   readonly heads: Map<string, LogHead>;
+  /** The workloads whose heads need not match `inputs`. */
+  readonly waiting: Set<string>;
   inputs: Inputs | undefined;
   rendered: LogPosition | undefined;
   /** True while the last record is incomplete and continuation records are expected. */
@@ -31,35 +33,20 @@ export interface PartitionFold {
 const FLOOR = "*";
 
 /**
- * Reference model of VERSIONS: each partition's heads, and every body that the logs ever named. Unlike
+ * Reference model of VERSIONS: its heads, and every body that it ever named. Unlike
  * the services, it forgets no removed workload within an epoch.
  */
 export class VersionOracle {
-  readonly #partitions = new Map<string, PartitionFold>();
+  fold = emptyFold();
   readonly #named = new Map<string, Set<string>>();
   readonly #bodies = new Set<string>();
-  /** Each record's predecessor in its log, across all incarnations of the stream. */
+  /** Each record's predecessor, across all incarnations of the stream. */
   readonly #before = new Map<StoredRecord, StoredRecord | undefined>();
-  /** The last record of each log. */
-  readonly #last = new Map<string, StoredRecord>();
+  #last: StoredRecord | undefined;
   /** How often a workload returned after the version-keeper had forgotten it. */
   returns = 0;
   #lives = 0;
   #renderedLost = false;
-
-  /** Partitions by the subject of their log. */
-  get partitions(): ReadonlyMap<string, PartitionFold> {
-    return this.#partitions;
-  }
-
-  partition(subject: string): PartitionFold {
-    let fold = this.#partitions.get(subject);
-    if (fold === undefined) {
-      fold = { epoch: 0n, heads: new Map(), inputs: undefined, rendered: undefined, open: false };
-      this.#partitions.set(subject, fold);
-    }
-    return fold;
-  }
 
   /** True if the log named this body for this version at any time. */
   named(workload: string, epoch: bigint, version: bigint, digest: string): boolean {
@@ -76,19 +63,19 @@ export class VersionOracle {
     return this.#bodies.has(`${workload} ${digest}`);
   }
 
-  /** Applies a newly stored record. Returns the partition if the record completes a batch. */
-  take(record: StoredRecord): PartitionFold | undefined {
-    this.#before.set(record, this.#last.get(record.subject));
-    this.#last.set(record.subject, record);
+  /** Applies a newly stored record. Returns true if it completes a batch. */
+  take(record: StoredRecord): boolean {
+    this.#before.set(record, this.#last);
+    this.#last = record;
     const { record: content } = fromBinary(VersionRecordSchema, record.payload);
-    const fold = this.partition(record.subject);
+    const { fold } = this;
     switch (content.case) {
       case "epochBegin":
         this.#begin(fold, content.value, `VERSIONS ${record.sequence}`);
-        return undefined;
+        return false;
       case "batch": {
         const counts = this.#batch(fold, content.value, `VERSIONS ${record.sequence}`);
-        return counts && !fold.open ? fold : undefined;
+        return counts && !fold.open;
       }
       default:
         throw new Violation("I2", `VERSIONS ${record.sequence} says nothing`);
@@ -102,22 +89,20 @@ export class VersionOracle {
    */
   regressed(records: Iterable<StoredRecord>): void {
     this.#lives += 1;
-    this.#partitions.clear();
-    this.#last.clear();
+    this.fold = emptyFold();
+    this.#last = undefined;
     for (const record of records) {
       if (!this.#before.has(record)) {
         throw new RangeError(`VERSIONS ${record.sequence} was never stored`);
       }
-      this.#last.set(record.subject, record);
+      this.#last = record;
     }
-    for (const last of this.#last.values()) {
-      for (const record of this.#upTo(last)) this.#foldAgain(record);
-    }
+    for (const record of this.#upTo(this.#last)) this.#foldAgain(record);
   }
 
   #foldAgain(record: StoredRecord): void {
     const { record: content } = fromBinary(VersionRecordSchema, record.payload);
-    const fold = this.partition(record.subject);
+    const { fold } = this;
     if (content.case === "epochBegin") {
       this.#begin(fold, content.value, `restored VERSIONS ${record.sequence}`);
     } else if (content.case === "batch" && content.value.epoch === fold.epoch) {
@@ -129,9 +114,9 @@ export class VersionOracle {
    * Returns the whole log that ends in `last`, including trimmed records. Follows the recorded
    * predecessors, because the most recent log may belong to a different incarnation.
    */
-  #upTo(last: StoredRecord): StoredRecord[] {
+  #upTo(last: StoredRecord | undefined): StoredRecord[] {
     const log: StoredRecord[] = [];
-    for (let record: StoredRecord | undefined = last; record !== undefined;) {
+    for (let record = last; record !== undefined;) {
       log.push(record);
       record = this.#before.get(record);
     }
@@ -143,23 +128,27 @@ export class VersionOracle {
     this.#renderedLost = true;
   }
 
-  #begin(fold: PartitionFold, begin: EpochBegin, where: string): void {
+  #begin(fold: LogFold, begin: EpochBegin, where: string): void {
     const goesOn = begin.epoch === fold.epoch && fold.open;
     if (begin.epoch <= fold.epoch && !goesOn) {
       throw new Violation("I1", `${where} begins epoch ${begin.epoch} after ${fold.epoch}`);
     }
-    if (!goesOn) fold.heads.clear();
+    if (!goesOn) {
+      fold.heads.clear();
+      fold.waiting.clear();
+    }
     fold.epoch = begin.epoch;
     fold.inputs = begin.inputs;
     fold.rendered = undefined;
     fold.open = begin.more;
-    for (const { workload, version, digest } of begin.heads) {
-      this.#name(fold, workload, { version, digest: hex(digest) });
+    for (const { workload, version, digest, isWaiting } of begin.heads) {
+      if (isWaiting) fold.waiting.add(workload);
+      if (version > 0n) this.#name(fold, workload, { version, digest: hex(digest) });
     }
   }
 
   /** Checks and applies a batch. Returns false if readers ignore the batch. */
-  #batch(fold: PartitionFold, batch: VersionBatch, where: string): boolean {
+  #batch(fold: LogFold, batch: VersionBatch, where: string): boolean {
     if (batch.epoch !== fold.epoch && this.#lives > 0) {
       // After the stream was recreated or rolled back, a retried write can pass the fence because
       // the sequence matches by coincidence. All readers ignore a batch from a different epoch.
@@ -191,7 +180,7 @@ export class VersionOracle {
     return true;
   }
 
-  #checkPosition(fold: PartitionFold, { rendered }: VersionBatch, where: string): void {
+  #checkPosition(fold: LogFold, { rendered }: VersionBatch, where: string): void {
     const last = fold.rendered;
     if (last === undefined || rendered === undefined || fold.open || this.#renderedLost) return;
     const same = rendered.streamCreatedUnixNs === last.streamCreatedUnixNs;
@@ -202,15 +191,20 @@ export class VersionOracle {
     }
   }
 
-  #fold(fold: PartitionFold, batch: VersionBatch): void {
+  #fold(fold: LogFold, batch: VersionBatch): void {
     for (const { toDigest, advances } of batch.steps) {
       for (const { workload, toVersion } of advances) {
         this.#name(fold, workload, { version: toVersion, digest: hex(toDigest) });
+        fold.waiting.delete(workload);
       }
     }
     for (const { workload, version } of batch.tombstones) {
       fold.heads.set(workload, { version, digest: "" });
     }
+    for (const { workload } of [...batch.tombstones, ...batch.refused])
+      fold.waiting.delete(workload);
+    for (const workload of batch.accepted) fold.waiting.delete(workload);
+    for (const workload of batch.waiting) fold.waiting.add(workload);
     fold.epoch = batch.epoch;
     fold.open = batch.more;
     if (!batch.more) {
@@ -219,7 +213,7 @@ export class VersionOracle {
     }
   }
 
-  #name(fold: PartitionFold, workload: string, head: LogHead): void {
+  #name(fold: LogFold, workload: string, head: LogHead): void {
     fold.heads.set(workload, head);
     const key = `${workload} ${fold.epoch} ${head.version}`;
     const named = this.#named.get(key) ?? new Set();
@@ -229,4 +223,9 @@ export class VersionOracle {
       throw new Violation("I2", `the log names ${named.size} bodies for ${key}`);
     }
   }
+}
+
+function emptyFold(): LogFold {
+  const [heads, waiting] = [new Map<string, LogHead>(), new Set<string>()];
+  return { epoch: 0n, heads, waiting, inputs: undefined, rendered: undefined, open: false };
 }

@@ -27,7 +27,7 @@ export const DELIVERY: readonly Mutation[] = [
       },
       {
         file: `${GATEWAY}/session/decision.ts`,
-        find: "  if (isBelow(partition.inputs, inputs) && !isWithinCut(member, logs)) {",
+        find: "  if (isBelow(log.inputs, inputs)) {",
         replace: "  if (isBelow === undefined) {",
       },
       {

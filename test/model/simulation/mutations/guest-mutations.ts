@@ -96,8 +96,8 @@ export const GUEST: readonly Mutation[] = [
       {
         file: "agent-gateway/src/guests/wide-delivery.ts",
         find: "return success({ inputs: cut, wideSets });",
-        replace: `const { heads } = logs.partition(agent.partition);
-          const isNewBody = heads.get(agent.workload)?.digest !== sync.has.digest;
+        replace: `const { heads } = logs.versions;
+          const isNewBody = heads.get(agent.workload)?.digest !== guest.sync.has.digest;
           const { setsOnHost } = guest.placement;
           const isLate = isNewBody && setsOnHost?.names === wideNames;
           return success({ inputs: cut, wideSets: isLate ? setsOnHost : wideSets });`,
@@ -106,14 +106,18 @@ export const GUEST: readonly Mutation[] = [
   },
   {
     name: "report-sets-before-their-bodies",
-    description: "a gateway takes new wide sets for a partition whose new bodies it has not read",
+    description: "a gateway takes new wide sets in the middle of their batch",
     firstSeed: FIRST_WIDE_SEED,
     patches: [
       {
-        file: "agent-gateway/src/logs/partition.ts",
-        find: "const reached = this.reached ?? batch;",
-        replace:
-          "const reached = this.#unchanged.named.find((each) => isBelow(batch, each)) ?? batch;",
+        file: "agent-gateway/src/logs/delivery-log.ts",
+        find: "this.isBatchOpen || this.rendered === undefined",
+        replace: "this.rendered === undefined",
+      },
+      {
+        file: "agent-gateway/src/guests/gatherer.ts",
+        find: "return versions.isBatchOpen &&",
+        replace: "return false &&",
       },
     ],
   },
@@ -124,7 +128,7 @@ export const GUEST: readonly Mutation[] = [
     patches: [
       {
         file: "agent-gateway/src/guests/wide-delivery.ts",
-        find: "return areCurrent(member.placement.setsOnHost, member, logs);",
+        find: "return areCurrent(member.placement.setsOnHost, logs);",
         replace: "return true;",
       },
     ],

@@ -13,12 +13,12 @@ const REGISTRAR = "registrar/src";
  */
 const ANY_INPUTS: readonly SourcePatch[] = [
   {
-    file: `${RENDERER}/partition/partition-writer.ts`,
-    find: "position.inputs !== undefined && isBelow(inputs, position.inputs)",
-    replace: "position.inputs !== undefined && isBelow === undefined",
+    file: `${RENDERER}/log/log-writer.ts`,
+    find: "!isBelow(inputs, position.inputs)",
+    replace: "isBelow !== undefined",
   },
   {
-    file: `${KEEPER}/versions/partition-owner.ts`,
+    file: `${KEEPER}/versions/log-writer.ts`,
     find: "last !== undefined && isBelow(batch.inputs, last)",
     replace: "last !== undefined && isBelow === undefined",
   },
@@ -44,7 +44,7 @@ export const STORING: readonly Mutation[] = [
     description: "the renderer writes RENDERED without a fence",
     patches: [
       {
-        file: `${RENDERER}/partition/partition-writer.ts`,
+        file: `${RENDERER}/log/log-writer.ts`,
         find: "      fence: { sequence, write: context.nextWrite() },\n",
         replace: "",
       },
@@ -52,12 +52,12 @@ export const STORING: readonly Mutation[] = [
   },
   {
     name: "leave-out-what-waits",
-    description: "the renderer reports a partition as unchanged while a write is pending",
+    description: "the renderer does not say that a batch leaves a workload out",
     patches: [
       {
-        file: `${RENDERER}/partition/partition-writer.ts`,
-        find: "    return this.#isDue ? undefined : this.#idlePosition?.inputs;\n",
-        replace: "    return this.#idlePosition?.inputs;\n",
+        file: `${RENDERER}/log/batch-draft.ts`,
+        find: "isWaiting: true })) this.waiting.push(id);",
+        replace: "isWaiting: true })) return;",
       },
     ],
   },
@@ -101,8 +101,8 @@ export const STORING: readonly Mutation[] = [
     firstSeed: FIRST_RETURN_SEED,
     patches: [
       {
-        file: "packages/runtime/streams/src/versions/stored-heads.ts",
-        find: "if (table.floor > 0)",
+        file: "packages/runtime/streams/src/versions/version-log.ts",
+        find: "if (floor > 0)",
         replace: "if (false)",
       },
     ],
@@ -123,12 +123,12 @@ export const STORING: readonly Mutation[] = [
     description: "the keeper does not start a new epoch after its log was lost",
     patches: [
       {
-        file: `${KEEPER}/versions/open-partition.ts`,
+        file: `${KEEPER}/versions/open-log.ts`,
         find: "if (log.suspicion !== undefined) return log.suspicion;",
         replace: "if (log.suspicion !== undefined) return undefined;",
       },
       {
-        file: `${KEEPER}/versions/partition-owner.ts`,
+        file: `${KEEPER}/versions/log-writer.ts`,
         find: "!this.#queue.isLost && this.#log.suspicion === undefined",
         replace: "!this.#queue.isLost",
       },
@@ -167,9 +167,9 @@ export const STORING: readonly Mutation[] = [
     description: "the renderer emits enforced bodies before the registry shows the mark",
     patches: [
       {
-        file: `${RENDERER}/partition/partition-writer.ts`,
-        find: "} else if (wanted.length > 0) {",
-        replace: "} else if (wanted.length < 0) {",
+        file: `${RENDERER}/log/log-writer.ts`,
+        find: "if (waiting.has(id)) {",
+        replace: "if (waiting === undefined) {",
       },
     ],
   },

@@ -1,5 +1,4 @@
 import { fromBinary } from "@bufbuild/protobuf";
-import { PARTITIONS } from "@ringwall/streams";
 import { AgentState, StatusPageSchema } from "@ringwall/wire";
 import { hex, short } from "../check/hex.ts";
 import { Violation } from "../check/violation.ts";
@@ -8,8 +7,8 @@ import { misreportedGuest, unsettledGuest } from "./settle-guests.ts";
 import type { World } from "./world.ts";
 
 /**
- * Longest virtual time that a fault-free world may take to converge. A partition starts at most one
- * epoch a minute for hosts that contradict its log, and several hosts may need one.
+ * Longest virtual time that a fault-free world may take to converge. The log starts at most one
+ * epoch a minute for hosts that contradict it, and several hosts may need one.
  */
 const LIMIT_MS = 600_000;
 const LOOK_MS = 250;
@@ -66,20 +65,14 @@ export function unsettled(world: World): string {
   const [registry] = checker.registry.statesAt(bus.stream("REGISTRY").lastSequence).toReversed();
   if (tree === undefined || registry === undefined) return "CONFIG has no commit";
   const bodies = checker.renders.bodies(tree, registry);
-  for (let partition = 0; partition < PARTITIONS; partition += 1) {
-    const fold = checker.versions.partition(bus.names.version(partition));
-    const reached = checker.reached(partition);
-    const wanted = { generation: checker.config.generation, id: tree.id };
-    if (reached === undefined || Buffer.from(reached.commitId).toString("hex") !== wanted.id) {
-      return `partition ${partition} has not reached commit ${short(tree.id)}`;
-    }
-    if (reached.generation !== wanted.generation) {
-      return `partition ${partition} has not reached generation ${wanted.generation}`;
-    }
-    const difference = checker.differenceFrom(fold, partition, bodies, reached);
-    if (difference !== "") return difference;
-  }
-  return unsettledHost(world, bodies) || unsettledGuest(world, bodies);
+  const { inputs, waiting, open } = checker.versions.fold;
+  if (inputs === undefined || hex(inputs.commitId) !== tree.id || open)
+    return `the log has not reached commit ${short(tree.id)}`;
+  if (inputs.generation !== checker.config.generation)
+    return `the log has not reached generation ${checker.config.generation}`;
+  if (waiting.size > 0) return `${[...waiting]} wait for their versions`;
+  const difference = checker.differenceFrom(bodies, inputs);
+  return difference || unsettledHost(world, bodies) || unsettledGuest(world, bodies);
 }
 
 function unsettledHost(world: World, bodies: ReadonlyMap<string, string | undefined>): string {

@@ -20,14 +20,21 @@ export function deletedPod(n: number): { readonly id: string; readonly version: 
   };
 }
 
-/** Returns the parts in each used slot of a partition, the newest checkpoint first. */
-export async function readCheckpoints(bus: Bus, partition: number): Promise<VersionCheckpoint[][]> {
+/** A partition of the old release, or the one log. */
+type Log = number | "log";
+
+function partSubject({ names }: Bus, log: Log, slot: string, index: number): string {
+  return `${names.prefix}.checkpoint.version.${log}.${slot}.${index}`;
+}
+
+/** Returns the parts in each used slot, the newest checkpoint first. */
+async function readCheckpoints(bus: Bus, partition: Log): Promise<VersionCheckpoint[][]> {
   const checkpoints: VersionCheckpoint[][] = [];
   for (const slot of SLOTS) {
     const parts: VersionCheckpoint[] = [];
     while (parts.length < (parts[0]?.count ?? 1)) {
       const query = {
-        last_by_subj: bus.names.checkpoint("version", partition, slot, parts.length),
+        last_by_subj: partSubject(bus, partition, slot, parts.length),
       };
       const record = await bus.jsm.streams.getMessage(bus.names.stream("CHECKPOINTS"), query);
       if (record === null) break;
@@ -38,9 +45,10 @@ export async function readCheckpoints(bus: Bus, partition: number): Promise<Vers
   return checkpoints.sort(([a], [b]) => Number(b?.coveredSequence) - Number(a?.coveredSequence));
 }
 
-/** Returns the ids in either checkpoint of a partition. */
-export async function checkpointedIds(bus: Bus, partition: number): Promise<Set<string>> {
-  const parts = (await readCheckpoints(bus, partition)).flat();
+/** Returns the ids in either checkpoint of the one log, once it has one. */
+export async function checkpointedIds(bus: Bus): Promise<Set<string>> {
+  const read = async () => (await readCheckpoints(bus, "log")).flat();
+  const parts = await eventually("a checkpoint", read, ({ length }) => length > 0, DEADLINE_MS);
   return new Set(parts.flatMap(({ heads }) => heads.map(({ workload }) => workload)));
 }
 
@@ -48,7 +56,7 @@ export async function checkpointedIds(bus: Bus, partition: number): Promise<Set<
 export async function awaitCheckpoints(bus: Bus, partitions: readonly number[]): Promise<void> {
   for (const partition of partitions) {
     const isCovered = async () => {
-      const query = { last_by_subj: bus.names.version(partition) };
+      const query = { last_by_subj: `${bus.names.prefix}.version.${partition}` };
       const last = await bus.jsm.streams.getMessage(bus.names.stream("VERSIONS"), query);
       const [newest] = (await readCheckpoints(bus, partition)).flat();
       return newest !== undefined && newest.coveredSequence >= (last?.seq ?? 0);
@@ -92,7 +100,7 @@ export async function injectTombstones(
     const payloads = runToEnd<Uint8Array[]>(released.encodeCheckpointParts(frame, heads));
     for (const slot of SLOTS) {
       for (const [index, payload] of payloads.entries())
-        await stream.publish(bus.names.checkpoint("version", partition, slot, index), payload, {
+        await stream.publish(partSubject(bus, partition, slot, index), payload, {
           timeout: DEADLINE_MS,
         });
     }

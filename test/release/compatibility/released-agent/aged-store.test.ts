@@ -2,7 +2,7 @@ import { readFileSync } from "node:fs";
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import { ALL_IN_ONE_NODE_OPTIONS } from "@ringwall/installation";
-import { ALL_PARTITIONS, partitionOf } from "@ringwall/streams";
+import { ALL_PARTITIONS } from "@ringwall/streams";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { parse } from "yaml";
 import { ControlPlane } from "../../../support/plane/control-plane.ts";
@@ -104,7 +104,7 @@ describe("a store of 0.3.2 with 1,500,000 tombstones", { timeout: 600_000 }, () 
 
   it("gives a forgotten id a higher version after a restart, and delivers changes", async () => {
     const { id, version } = deletedPod(49);
-    const isStored = async () => (await checkpointedIds(plane.bus, partitionOf(id))).has(id);
+    const isStored = async () => (await checkpointedIds(plane.bus)).has(id);
     await expect.poll(isStored, POLL).toBe(false);
     await current.stop();
     current.start();

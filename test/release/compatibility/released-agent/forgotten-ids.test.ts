@@ -116,7 +116,7 @@ describe("a store of 0.3.2 whose deleted pods are forgotten", { timeout: 300_000
   it("gives a returning pod a higher version, and lists only real workloads", async () => {
     const ids = [STRANDED, ...forgotten.map(({ id }) => id)];
     const stored = async () =>
-      [...(await checkpointedIds(plane.bus, PARTITION))].filter((id) => ids.includes(id));
+      [...(await checkpointedIds(plane.bus))].filter((id) => ids.includes(id));
     await expect.poll(stored, POLL).toEqual([]);
     expect(await bringBack()).toBeGreaterThan(0);
     await changeRules();

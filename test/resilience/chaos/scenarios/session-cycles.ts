@@ -8,7 +8,7 @@ const ROUNDS = 3;
 const CYCLES = { ci: 600, full: 3400 } as const;
 /**
  * Cycles before the first measurement, so that bounded caches are full. Every 100 cycles make a
- * commit, and gateways remember which workloads the latest 32 changed in each partition.
+ * commit, and gateways remember which workloads the latest ones changed.
  */
 const WARM_UP = 6000;
 const HEARTBEAT_MS = 2000;

@@ -3,7 +3,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import type { Message, StoredRecord } from "@ringwall/actor";
 import { OperatorError } from "@ringwall/basics";
 import { type Bus, creationTime, headerLines, Readers } from "@ringwall/bus/store";
-import { ALL_PARTITIONS, type StreamName } from "@ringwall/streams";
+import type { StreamName } from "@ringwall/streams";
 import type { ArchiveWriter } from "../archive/archive-writer.ts";
 import { type Job, notAdmin, PATIENCE_MS, withRetry } from "../job.ts";
 import { findStream } from "../store-state.ts";
@@ -19,6 +19,8 @@ export class StreamCopy {
   readonly #writer: ArchiveWriter;
   readonly #job: Job;
   readonly #onRecord: (record: StoredRecord) => void;
+  /** The subjects that were copied, if the stream is one whose logs are trimmed. */
+  readonly #logs = new Set<string>();
   #readers: Readers | undefined;
   #created: string | undefined;
   #messages = 0;
@@ -93,14 +95,11 @@ export class StreamCopy {
     return { created: this.#created, lastSequence: Math.max(info.state.last_seq, this.#position) };
   }
 
-  /** Returns where each partition starts now, if the stream is a log that is trimmed by partition. */
+  /** Returns where each of the stream's logs starts now. */
   async readFirstSequences(): Promise<Record<string, number>> {
-    if (this.name !== "VERSIONS" && this.name !== "RENDERED") return {};
-    const { version, rendered } = this.#bus.names;
-    const subjects = ALL_PARTITIONS.map(this.name === "VERSIONS" ? version : rendered);
-    const entries = subjects.map(async (subject) => [
+    const entries = [...this.#logs].map(async (subject) => [
       subject,
-      (await this.#findNext(subject, 1)) ?? 0,
+      (await this.#findNext(subject, 1)) ?? Number.MAX_SAFE_INTEGER,
     ]);
     return Object.fromEntries(await Promise.all(entries));
   }
@@ -142,6 +141,7 @@ export class StreamCopy {
     this.#skipTo(record.sequence - 1);
     this.#position = record.sequence;
     this.#copied += 1;
+    if (this.name === "VERSIONS" || this.name === "RENDERED") this.#logs.add(record.subject);
     this.#onRecord(record);
     this.#writer.add(this.name, { ...record, headers: headerLines(record.headers) });
   }

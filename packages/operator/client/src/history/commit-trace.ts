@@ -1,6 +1,5 @@
 import { sharedNodeOf } from "@ringwall/analysis";
 import { OperatorError } from "@ringwall/basics";
-import { PARTITIONS, partitionOf } from "@ringwall/streams";
 import {
   AgentState,
   type ConvergenceResponse,
@@ -17,7 +16,6 @@ import { computeRollout, hasVersion, type Rollout } from "./rollout.ts";
 /** Rollout progress of one workload whose policy a commit changed. */
 export interface TracedWorkload {
   readonly id: string;
-  readonly partition: number;
   readonly fromVersion: bigint;
   /** The policy version that the commit produced; 0 if the policy could not be rendered. */
   readonly version: bigint;
@@ -25,9 +23,7 @@ export interface TracedWorkload {
   readonly hasAcked: boolean;
   /** True if the workload has left the registry since, so the rollout does not wait for it. */
   readonly isRemoved: boolean;
-  /** Time of each rollout stage in Unix milliseconds; 0 if not reached yet or unknown. */
-  readonly renderedUnixMs: number;
-  readonly versionedUnixMs: number;
+  /** In Unix milliseconds; 0 if not yet or unknown. */
   readonly ackedUnixMs: number;
   /** The agent's status; undefined if no gateway knows the workload. */
   readonly status: WorkloadStatus | undefined;
@@ -41,9 +37,10 @@ export interface CommitTrace {
   readonly claimedAuthor: string;
   readonly message: string;
   readonly storedUnixMs: number;
-  /** When each partition rendered the commit, in Unix milliseconds, by partition number. */
-  readonly rendered: ReadonlyMap<number, number>;
-  readonly versioned: ReadonlyMap<number, number>;
+  /** When the commit's policies were rendered, in Unix milliseconds; 0 if not yet or unknown. */
+  readonly renderedUnixMs: number;
+  /** When they all had their versions. */
+  readonly versionedUnixMs: number;
   readonly workloads: readonly TracedWorkload[];
   /** False if `workloads` and the times may be incomplete, or may belong to later changes. */
   readonly isExact: boolean;
@@ -87,18 +84,13 @@ export async function traceCommit(
   // The gateways are asked first, so the streams have every record that their answer rests on.
   const convergence = known ?? (await tryConvergence(operator, sequence));
   const { answer, steps } = await readTrace(operator, sequence);
-  const { commitId, author, claimedAuthor, message, partitions } = answer;
-  const times = (at: "renderedUnixMs" | "versionedUnixMs") =>
-    new Map(
-      partitions.flatMap((each) => (each[at] === 0n ? [] : [[each.partition, Number(each[at])]])),
-    );
-  const rendered = times("renderedUnixMs");
-  const versioned = times("versionedUnixMs");
+  const { commitId, author, claimedAuthor, message } = answer;
+  const renderedUnixMs = Number(answer.renderedUnixMs);
+  const versionedUnixMs = Number(answer.versionedUnixMs);
   const storedUnixMs = Number(answer.storedUnixMs);
   const isRendered = convergence?.rendered === true;
   const isExact =
-    (!isRendered || versioned.size === PARTITIONS) &&
-    [...versioned.values()].every((unixMs) => unixMs - storedUnixMs < LATE_RECORD_MS);
+    versionedUnixMs === 0 ? !isRendered : versionedUnixMs - storedUnixMs < LATE_RECORD_MS;
 
   const listed = new Set(convergence?.missing.map(({ workload }) => workload));
   const ids = [...new Set([...steps.map(({ workload }) => workload), ...listed])];
@@ -122,24 +114,20 @@ export async function traceCommit(
   const isEveryMissingListed = isRendered && missing.size === rollout.hosts - rollout.acked;
   const workloads = own.map((step): TracedWorkload => {
     const { workload: id, fromVersion, version } = step;
-    const partition = partitionOf(id);
     const status = byId.get(id);
     const isConfirmed = isEveryMissingListed ? versions.has(id) : hasVersion(status, version);
     return {
       id,
-      partition,
       fromVersion,
       version,
       status,
-      renderedUnixMs: rendered.get(partition) ?? 0,
-      versionedUnixMs: versioned.get(partition) ?? 0,
       hasAcked: isConfirmed && !missing.has(id),
       isRemoved: !versions.has(id),
       ackedUnixMs: missing.has(id) ? 0 : ackedAt(step, status),
     };
   });
   const commit = { sequence, commitId, author, claimedAuthor, message, storedUnixMs };
-  return { ...commit, rendered, versioned, workloads, isExact, rollout };
+  return { ...commit, renderedUnixMs, versionedUnixMs, workloads, isExact, rollout };
 }
 
 /** Returns undefined if no gateway answers, because the first stages can be traced without one. */

@@ -1,5 +1,4 @@
 import { count } from "@ringwall/basics";
-import { PARTITIONS } from "@ringwall/streams";
 import type { CommitTrace } from "./commit-trace.ts";
 
 /** Shown with a trace whose `isExact` is false. */
@@ -54,12 +53,12 @@ export function computeHops(trace: CommitTrace): readonly Hop[] {
       of,
       firstMs: after.length === 0 ? null : after.reduce((a, b) => Math.min(a, b)),
       lastMs,
-      // Stages overlap, so this one can finish before the previous one's last partition does.
+      // The stages' times come from several clocks.
       tookMs: complete ? Math.max(0, lastMs - before) : null,
     });
   };
-  add("rendered", [...trace.rendered.values()], PARTITIONS);
-  add("versioned", [...trace.versioned.values()], PARTITIONS);
+  add("rendered", trace.renderedUnixMs > 0 ? [trace.renderedUnixMs] : [], 1);
+  add("versioned", trace.versionedUnixMs > 0 ? [trace.versionedUnixMs] : [], 1);
   add("acked", acked, workloads.length, workloads.filter(({ hasAcked }) => hasAcked).length);
   return hops;
 }

@@ -32,7 +32,7 @@ function stall(): void {
 describe("a process that was stalled", () => {
   it("still accepts the acknowledgement of its write", async () => {
     vi.useFakeTimers({ toFake: ["setTimeout"] });
-    const answer = bus.acknowledgements.publish(bus.names.version(0), new Uint8Array(1), {});
+    const answer = bus.acknowledgements.publish(bus.names.versions, new Uint8Array(1), {});
     stall();
     expect((await answer).json()).toMatchObject({ seq: 1 });
   });

@@ -19,7 +19,7 @@ const HEADER_MARGIN = 128;
  * The first nats-server release whose atomic batches can be trusted. Older ones sync each record
  * separately, and may acknowledge a batch in which a record failed.
  */
-export const ATOMIC_BATCH_MIN_VERSION = "2.15";
+const ATOMIC_BATCH_MIN_VERSION = "2.15";
 
 const WRONG_LAST_SEQUENCE = 10071;
 /**
@@ -110,16 +110,6 @@ export async function append(
     await new Promise((resolve) => setTimeout(resolve, RETRY_DELAY_MS));
     await bus.whenConnected(leftMs);
   }
-}
-
-/**
- * Makes one attempt to store single-record appends to one stream as an atomic batch. Returns the
- * first record's sequence, or undefined on failure.
- */
-export async function appendBatch(bus: Bus, effects: readonly AppendEffect[]) {
-  const messages = effects.flatMap((effect) => buildMessages(bus, effect));
-  const attempt = await attemptOnce(bus, messages);
-  return attempt.kind === "stored" ? attempt.sequence - effects.length + 1 : undefined;
 }
 
 /**
@@ -280,6 +270,6 @@ async function confirmStored(bus: Bus, effect: AppendEffect, sequence: number): 
   return failure("fence-lost", `${subject}: the server may have stored only a part of its batch`);
 }
 
-export function appendedOutcome(effect: AppendEffect, sequence: number): Outcome {
+function appendedOutcome(effect: AppendEffect, sequence: number): Outcome {
   return { ok: true, message: { kind: "appended", tag: effect.tag, sequence } };
 }

@@ -87,7 +87,7 @@ function formCluster(): void {
 }
 
 async function store(bus: Bus, partitions: readonly number[]): Promise<void> {
-  for (const partition of partitions) await bus.nc.request(bus.names.version(partition), "x");
+  for (const partition of partitions) await bus.nc.request(`rw.version.${partition}`, "x");
 }
 
 function follow(filters: readonly string[], from: FollowEffect["from"] = "all"): void {

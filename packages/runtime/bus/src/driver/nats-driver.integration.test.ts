@@ -1,11 +1,10 @@
-import { setImmediate, setTimeout as wait } from "node:timers/promises";
-import { type AppendEffect, type Effect, type Message, newTrace } from "@ringwall/actor";
+import { setTimeout as wait } from "node:timers/promises";
+import { type Effect, type Message, newTrace } from "@ringwall/actor";
 import { CLOCK_SKEW_MS } from "@ringwall/streams";
 import { eventually, type NatsServer, startNats } from "@ringwall/test-server";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { type Bus, connectBus, ensureTopology } from "../index.ts";
 import { bytes, type ScriptActor, scriptActor } from "../testing/script-actor.ts";
-import { GroupCommit } from "./group-commit.ts";
 
 let nats: NatsServer;
 let bus: Bus;
@@ -210,114 +209,6 @@ describe("a fenced append", () => {
       payload: new Uint8Array(1024 * 1024 + 1),
     });
     expect(await answer("big")).toMatchObject({ kind: "failed", code: "too-large" });
-  });
-});
-
-describe("fenced appends issued in one event loop turn", () => {
-  const PARTITIONS = Array.from({ length: 64 }, (_, partition) => partition);
-
-  /** Appends the first record of every partition at once. Returns the answers by partition. */
-  function appendToAll(round: string, write = round, groupSize = 1): Promise<Message[]> {
-    for (const partition of PARTITIONS) {
-      const effect = append(`${round}${partition}`, `${partition}`, 0, partition);
-      a.run({ ...effect, groupSize, write: `a:${write}${partition}` } as Effect);
-    }
-    return Promise.all(PARTITIONS.map((partition) => answer(`${round}${partition}`)));
-  }
-
-  /**
-   * Checks that each answer has its own record's sequence and that the stream holds no other
-   * records. Returns the ids of the atomic batches used.
-   */
-  async function batchesOf(answers: readonly Message[]): Promise<string[]> {
-    const batches = new Set<string>();
-    for (const [partition, each] of answers.entries()) {
-      if (each.kind !== "appended") continue;
-      const stored = await bus.jsm.streams.getMessage("rw-VERSIONS", { seq: each.sequence });
-      expect([stored?.subject, stored?.string()]).toEqual([version(partition), `${partition}`]);
-      batches.add(stored?.header.get("Nats-Batch-Id") ?? "");
-    }
-    expect((await bus.streamInfo("rw-VERSIONS")).state.messages).toBe(64);
-    return [...batches].filter((id) => id !== "");
-  }
-
-  const refused = (answers: readonly Message[]) => answers.filter(({ kind }) => kind === "failed");
-
-  /** Overrides the version that the server reports. Every supported release accepts batches. */
-  const claim = (version: string) => Object.assign(bus.nc.info ?? {}, { version });
-  beforeEach(() => void claim("2.15.0"));
-
-  it.each([
-    ["2.14.10", 0],
-    ["2.15.0-RC.1", 1],
-    ["3.0.0", 1],
-  ])("are stored by server version %s in %i atomic batches", async (release, count) => {
-    claim(release);
-    const answers = await appendToAll("r");
-    expect(refused(answers)).toEqual([]);
-    expect(await batchesOf(answers)).toHaveLength(count);
-  });
-
-  it("wait for the appends of later turns that they announce", async () => {
-    const groups = new GroupCommit(bus);
-    const sequences = [];
-    // Without a clock, only the last append can complete the group.
-    vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
-    try {
-      for (const partition of PARTITIONS) {
-        await setImmediate();
-        const effect = append(`r${partition}`, `${partition}`, 0, partition) as AppendEffect;
-        sequences.push(groups.store({ ...effect, groupSize: 64 }));
-      }
-    } finally {
-      vi.useRealTimers();
-    }
-    expect(await Promise.all(sequences)).toEqual(PARTITIONS.map((partition) => partition + 1));
-  });
-
-  it("are stored although an announced append never comes", async () => {
-    const answers = await appendToAll("r", "r", 65);
-    expect(refused(answers)).toEqual([]);
-    expect(await batchesOf(answers)).toHaveLength(1);
-  });
-
-  it("succeed even if another append of that turn cannot be sent", async () => {
-    a.run({ ...append("bad", "x", 0, 64), trace: "two\nlines" } as Effect);
-    expect(refused(await appendToAll("r"))).toEqual([]);
-    expect(await answer("bad")).toMatchObject({ kind: "failed", code: "unavailable" });
-  });
-
-  it.each([0, 31, 63])("are fenced separately: only partition %i loses its fence", async (lost) => {
-    await bus.nc.request(version(lost), "somebody else");
-    const answers = await appendToAll("r");
-    expect(refused(answers)).toMatchObject([{ tag: `r${lost}`, code: "fence-lost" }]);
-    expect(await batchesOf(answers)).toEqual([]);
-  });
-
-  it("recognize their own writes when the batch's acknowledgement was lost", async () => {
-    await appendToAll("r");
-    const answers = await appendToAll("again", "r");
-    expect(refused(answers)).toEqual([]);
-    expect(await batchesOf(answers)).toHaveLength(1);
-  });
-
-  it("are stored one by one if the stream does not allow atomic batches", async () => {
-    await bus.jsm.streams.update("rw-VERSIONS", { allow_atomic: false });
-    const answers = await appendToAll("r");
-    expect(refused(answers)).toEqual([]);
-    expect(await batchesOf(answers)).toEqual([]);
-  });
-
-  it("are stored once when the server is killed before it has read them", async () => {
-    nats.pause();
-    const sent = bus.nc.stats().outMsgs;
-    const answering = appendToAll("r");
-    await eventually("the batch", () => bus.nc.stats().outMsgs >= sent + 64);
-    await nats.kill();
-    await nats.restart();
-    const answers = await answering;
-    expect(refused(answers)).toEqual([]);
-    expect(await batchesOf(answers)).toEqual([]);
   });
 });
 

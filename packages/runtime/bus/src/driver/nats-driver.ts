@@ -21,8 +21,7 @@ import { isDenied } from "../errors.ts";
 import type { WriteGate } from "../reserve/write-gate.ts";
 import type { ClockCheck } from "../service/clock-check.ts";
 import type { Discovery } from "../service/discovery.ts";
-import { append, appendedOutcome, checkPayloadSize, type WriteObserver } from "./append.ts";
-import { GroupCommit } from "./group-commit.ts";
+import { append, checkPayloadSize, type WriteObserver } from "./append.ts";
 import { headerLines, linesToWire, toWire } from "./headers.ts";
 import { Listeners, selectBus } from "./listeners.ts";
 import { readOne, readStreamInfo } from "./read.ts";
@@ -60,7 +59,6 @@ export interface NatsDriverDeps {
 /** Performs an actor's effects on a real NATS connection. */
 export class NatsDriver implements Driver {
   readonly #deps: NatsDriverDeps;
-  readonly #groups: GroupCommit;
   #inbox: Inbox | undefined;
   #readers: Readers | undefined;
   #listeners: Listeners | undefined;
@@ -70,7 +68,6 @@ export class NatsDriver implements Driver {
 
   constructor(deps: NatsDriverDeps) {
     this.#deps = deps;
-    this.#groups = new GroupCommit(deps.bus);
   }
 
   attach(inbox: Inbox): void {
@@ -182,13 +179,9 @@ export class NatsDriver implements Driver {
     return outcome;
   }
 
-  async #store(effect: AppendEffect): Promise<Outcome> {
+  #store(effect: AppendEffect): Promise<Outcome> {
     const { bus, clock, writes } = this.#deps;
-    const grouped = this.#groups.store(effect);
-    const sequence = grouped && (await grouped);
-    if (sequence === undefined) return append(bus, effect, () => clock.monotonicMs(), writes);
-    writes?.stored(effect.stream);
-    return appendedOutcome(effect, sequence);
+    return append(bus, effect, () => clock.monotonicMs(), writes);
   }
 
   #publish(effect: PublishEffect, done: (outcome: Outcome) => void): void {

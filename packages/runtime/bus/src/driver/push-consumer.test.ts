@@ -73,7 +73,7 @@ describe("a quiet consumer", () => {
 });
 
 describe("an idle reader", () => {
-  const store = () => admin.nc.request(admin.names.version(0), new Uint8Array(1));
+  const store = () => admin.nc.request(admin.names.versions, new Uint8Array(1));
   const sequences = () => seen.flatMap((each) => ("record" in each ? each.record.sequence : []));
 
   async function consumers() {

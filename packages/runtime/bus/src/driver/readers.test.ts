@@ -13,7 +13,7 @@ describe("a reader whose mailbox is full", () => {
     const bus = await connectBus({ ...nats.access, name: "test" });
     await ensureTopology(bus);
     for (let i = 0; i < RECORDS; i += 1) {
-      await bus.nc.request(bus.names.version(i % 64), new Uint8Array(RECORD_BYTES));
+      await bus.nc.request(bus.names.versions, new Uint8Array(RECORD_BYTES));
     }
     const sequences: number[] = [];
     const waiting: (() => void)[] = [];
@@ -68,7 +68,7 @@ describe("a reader that checks its stream after a reconnect", () => {
       whenRoom: (call) => call(),
     };
     const records = () => seen.filter(({ kind }) => kind === "record").length;
-    const store = () => bus.nc.request(bus.names.version(0), new Uint8Array(1));
+    const store = () => bus.nc.request(bus.names.versions, new Uint8Array(1));
     let looks = 0;
     const answered = Promise.withResolvers<void>();
     const { streams } = bus.jsm;

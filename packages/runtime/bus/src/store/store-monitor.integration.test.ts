@@ -82,7 +82,7 @@ describe("a write to full storage", () => {
       for (const partition of ALL_PARTITIONS) {
         const payload = new Uint8Array(partition % 8 === 3 ? 5 * WRITE_BYTES : 1);
         const fenced = { expect: { sequence: 0 }, write: `a:${partition}`, tag: `${partition}` };
-        const subject = bus.names.version(partition);
+        const subject = `rw.version.${partition}`;
         run({ kind: "append", stream: "VERSIONS", subject, payload, ...fenced });
       }
       const answers = () => seen.filter((message) => "tag" in message);
@@ -92,7 +92,7 @@ describe("a write to full storage", () => {
       expect(answers()).toContainEqual(expect.objectContaining({ kind: "appended" }));
       for (const { tag, sequence } of answers().filter((each) => each.kind === "appended")) {
         const stored = await bus.jsm.streams.getMessage("rw-VERSIONS", { seq: sequence });
-        expect(stored?.subject).toBe(bus.names.version(Number(tag)));
+        expect(stored?.subject).toBe(`rw.version.${tag}`);
       }
     },
   );

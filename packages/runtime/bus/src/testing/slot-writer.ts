@@ -22,7 +22,7 @@ function createWriter(env: ServiceEnv): ServiceReducer {
   const slots = new Slots({ ...env, service: "writer", slots: SLOTS });
   const heads = new Map<string, Head>();
   let writes = 0;
-  const subject = (slot: string) => env.names.version(Number(slot.split(".")[1]));
+  const subject = (slot: string) => `${env.names.prefix}.version.${slot.split(".")[1]}`;
   const load = (slot: string): Effect => {
     heads.delete(slot);
     return {

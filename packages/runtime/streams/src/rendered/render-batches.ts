@@ -11,7 +11,7 @@ import { PART_BYTES } from "../objects.ts";
 /** The content of a RenderBatch before it is split into parts. */
 export interface BatchContent {
   readonly inputs: Inputs;
-  /** True if the batch lists the whole partition, so any workload that it omits is removed. */
+  /** True if the batch lists every workload, so any that it omits is removed. */
   readonly full: boolean;
   /** Workloads by the hex digest of their body. */
   readonly set: ReadonlyMap<string, readonly string[]>;
@@ -20,8 +20,8 @@ export interface BatchContent {
   readonly refused: ReadonlyMap<string, string>;
   /** `RenderBatch.renewed`. Default: none. */
   readonly renewed?: readonly string[];
-  /** Bit mask of the partitions that the render from `inputs` changed. Default: unknown. */
-  readonly changedPartitions?: bigint;
+  /** `RenderBatch.waiting`. Default: none. */
+  readonly waiting?: readonly string[];
 }
 
 /** Bytes reserved in each part for inputs, flags and part numbers. */
@@ -35,7 +35,7 @@ const REASON_CHARS = 1_024;
 
 /** Encodes a batch as one or more messages of at most 512 KiB; an empty one is one message. */
 export function encodeBatch(batch: BatchContent): Uint8Array[] {
-  const { inputs, full, set, removed, refused } = batch;
+  const { inputs, full, set, refused } = batch;
   let part = create(RenderBatchSchema, { inputs, full });
   const parts = [part];
   let bytes = HEADER_BYTES;
@@ -64,13 +64,11 @@ export function encodeBatch(batch: BatchContent): Uint8Array[] {
       assignment.workloads.push(workload);
     }
   }
-  for (const workload of [...removed].sort()) {
-    reserve(workload.length + STRING_OVERHEAD_BYTES);
-    part.removed.push(workload);
-  }
-  for (const workload of batch.renewed?.toSorted() ?? []) {
-    reserve(workload.length + STRING_OVERHEAD_BYTES);
-    part.renewed.push(workload);
+  for (const field of ["removed", "renewed", "waiting"] as const) {
+    for (const workload of batch[field]?.toSorted() ?? []) {
+      reserve(workload.length + STRING_OVERHEAD_BYTES);
+      part[field].push(workload);
+    }
   }
   for (const workload of [...refused.keys()].sort()) {
     const text = refused.get(workload)?.slice(0, REASON_CHARS) ?? "";
@@ -79,7 +77,6 @@ export function encodeBatch(batch: BatchContent): Uint8Array[] {
   }
   return parts.map((each) => {
     each.count = parts.length;
-    each.changedPartitions = batch.changedPartitions ?? 0n;
     return toBinary(RenderBatchSchema, each);
   });
 }

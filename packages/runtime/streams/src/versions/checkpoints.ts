@@ -1,22 +1,21 @@
 import type { StoredRecord } from "@ringwall/actor";
 import type { ConfigCheckpoint, Inputs, LogPosition } from "@ringwall/wire";
-import type { Names } from "../names.ts";
+import { LOG, type Names } from "../names.ts";
 import {
   type CheckpointPart,
-  decodeHeads,
+  decodeParts,
   isCompleteCheckpoint,
   isSameCheckpoint,
   readCheckpointPart,
 } from "./checkpoint-parts.ts";
 import { readConfigCheckpoint } from "./config-checkpoint.ts";
-import { exceedsTombstoneLimit } from "./stored-heads.ts";
-import type { HeadState } from "./version-records.ts";
+import type { HeadEntry } from "./version-records.ts";
 
 /** Checkpoints are written alternately to these two slots. */
 const SLOTS = ["a", "b"] as const;
 type Slot = (typeof SLOTS)[number];
 
-/** A partition checkpoint that has all its parts and a valid digest. */
+/** A checkpoint of VERSIONS that has all its parts and a valid digest. */
 export interface CompleteCheckpoint {
   readonly slot: Slot;
   readonly epoch: bigint;
@@ -30,17 +29,16 @@ export interface CompleteCheckpoint {
   readonly sequence: number;
   readonly timeUnixMs: number;
   readonly partCount: number;
-  /** True if it has more tombstones than a reader keeps, and so slows every start. */
-  readonly isOversized: boolean;
 }
 
-/** The state of one partition in a checkpoint. */
-export interface PartitionSnapshot
+/** The state of a log in a checkpoint. */
+export interface LogSnapshot
   extends Pick<
     CompleteCheckpoint,
     "epoch" | "coveredSequence" | "inputs" | "rendered" | "timeUnixMs"
   > {
-  readonly heads: Iterable<readonly [string, HeadState]>;
+  /** The heads, in pieces that are decoded one by one. */
+  readonly parts: Iterable<readonly HeadEntry[]>;
 }
 
 type StoredPart = Pick<StoredRecord, "subject" | "sequence">;
@@ -55,25 +53,28 @@ interface SlotState {
   heads: readonly Uint8Array[];
 }
 
-/** The state of CHECKPOINTS: the complete checkpoints, and the last sequence of each subject. */
+/**
+ * The state of CHECKPOINTS: the complete checkpoints, and the last sequence of each subject. A
+ * parameter `log` names the one log, or a former partition by its number.
+ */
 export class Checkpoints {
   readonly #prefix: string;
-  readonly #slots = new Map<string, SlotState>();
+  readonly #logs = new Map<string, Record<Slot, SlotState>>();
   readonly #configs = new Map<Slot, ConfigCheckpoint>();
   readonly #sequences = new Map<string, number>();
-  readonly #completed: (partition: number) => void;
+  readonly #completed: () => void;
   #keepsHeads = true;
 
-  /** `completed` is called whenever a partition's checkpoint becomes complete. */
-  constructor(names: Names, completed: (partition: number) => void = () => undefined) {
+  /** `completed` is called whenever a checkpoint of VERSIONS becomes complete. */
+  constructor(names: Names, completed: () => void = () => undefined) {
     this.#completed = completed;
-    this.#prefix = names.checkpoint("version", 0, "a", 0).slice(0, -"version.0.a.0".length);
+    this.#prefix = `${names.prefix}.checkpoint.`;
   }
 
   /** Applies a record of the stream. Returns false if it is unreadable. */
   fold(record: StoredRecord): boolean {
     this.#sequences.set(record.subject, record.sequence);
-    const [kind, partition, slot, index] = record.subject.slice(this.#prefix.length).split(".");
+    const [kind, log = "", slot, index] = record.subject.slice(this.#prefix.length).split(".");
     if (slot !== "a" && slot !== "b") return false;
     if (kind === "config") {
       const checkpoint = readConfigCheckpoint(record.payload);
@@ -82,7 +83,7 @@ export class Checkpoints {
     }
     const part = readCheckpointPart(record.payload);
     if (kind !== "version" || part === undefined) return false;
-    this.#addPart(Number(partition), slot, Number(index), part, record);
+    this.#addPart(log, slot, Number(index), part, record);
     return true;
   }
 
@@ -96,9 +97,14 @@ export class Checkpoints {
     return this.#configs;
   }
 
-  /** Returns a partition's complete checkpoints, newest first. */
-  ofPartition(partition: number): readonly CompleteCheckpoint[] {
-    const found = SLOTS.flatMap((slot) => this.#slots.get(slotKey(partition, slot))?.whole ?? []);
+  /** The former partitions that have records here. */
+  get partitions(): string[] {
+    return [...this.#logs.keys()].filter((log) => log !== LOG);
+  }
+
+  /** Returns the complete checkpoints, newest first. */
+  complete(log: string = LOG): readonly CompleteCheckpoint[] {
+    const found = SLOTS.flatMap((slot) => this.#logs.get(log)?.[slot].whole ?? []);
     return found.sort(
       (x, y) =>
         Number(y.epoch - x.epoch) ||
@@ -107,53 +113,54 @@ export class Checkpoints {
     );
   }
 
-  /** Returns the parts that longer checkpoints of a partition left behind when they were replaced. */
-  leftoverParts(partition: number): StoredPart[] {
-    return this.ofPartition(partition).flatMap(({ slot, partCount, sequence }) =>
-      [...(this.#slots.get(slotKey(partition, slot))?.stored ?? [])]
+  /** Returns the parts that no reader needs: the ends of longer checkpoints, and those of partitions. */
+  leftoverParts(): StoredPart[] {
+    const complete = this.complete();
+    const ends = complete.flatMap(({ slot, partCount, sequence }) =>
+      [...(this.#logs.get(LOG)?.[slot].stored ?? [])]
         .filter(([index, part]) => index >= partCount && part.sequence < sequence)
         .map(([, part]) => part),
     );
+    const former = (complete.length === 0 ? [] : this.partitions).flatMap((log) =>
+      SLOTS.flatMap((slot) => [...(this.#logs.get(log)?.[slot].stored.values() ?? [])]),
+    );
+    return [...ends, ...former];
   }
 
   /**
-   * Returns a partition's newest complete checkpoint with its heads. Returns undefined if there is
-   * none, or after `dropHeads`.
+   * Returns the newest complete checkpoint with its heads. Returns undefined if there is none, or
+   * after `dropHeads`.
    */
-  snapshot(partition: number): (CompleteCheckpoint & PartitionSnapshot) | undefined {
-    const newest = this.ofPartition(partition)[0];
+  snapshot(log: string = LOG): (CompleteCheckpoint & LogSnapshot) | undefined {
+    const [newest] = this.complete(log);
     if (newest === undefined || !this.#keepsHeads) return undefined;
-    const parts = this.#slots.get(slotKey(partition, newest.slot))?.heads ?? [];
-    return { ...newest, heads: decodeHeads(parts) };
+    return { ...newest, parts: decodeParts(this.#logs.get(log)?.[newest.slot].heads ?? []) };
   }
 
   /** Frees the heads after start-up, and stops retaining them. */
   dropHeads(): void {
     this.#keepsHeads = false;
-    for (const place of this.#slots.values()) place.heads = [];
+    for (const slots of this.#logs.values()) for (const slot of SLOTS) slots[slot].heads = [];
   }
 
-  /**
-   * Resets the state before the stream is re-read. Set `keepsHeads` if partitions will be restored.
-   */
+  /** Resets the state before the stream is re-read. Set `keepsHeads` if a log will be restored. */
   clear(keepsHeads: boolean): void {
     this.#keepsHeads = keepsHeads;
-    this.#slots.clear();
+    this.#logs.clear();
     this.#configs.clear();
     this.#sequences.clear();
   }
 
   #addPart(
-    partition: number,
+    log: string,
     slot: Slot,
     index: number,
     part: CheckpointPart,
     record: StoredRecord,
   ): void {
-    const name = slotKey(partition, slot);
-    const nothing: SlotState = { parts: new Map(), stored: new Map(), whole: undefined, heads: [] };
-    const place = this.#slots.get(name) ?? nothing;
-    this.#slots.set(name, place);
+    const slots = this.#logs.get(log) ?? { a: emptySlot(), b: emptySlot() };
+    this.#logs.set(log, slots);
+    const place = slots[slot];
     if (part.count === 0) {
       place.stored.delete(index);
       return;
@@ -166,23 +173,21 @@ export class Checkpoints {
     const parts = [...place.parts].sort(([a], [b]) => a - b).map(([, one]) => one);
     place.parts = new Map();
     if (isCompleteCheckpoint(parts)) {
-      const tombstones = parts.reduce((sum, each) => sum + each.tombstones, 0);
-      place.whole = toCompleteCheckpoint(slot, part, record, tombstones);
+      place.whole = toCompleteCheckpoint(slot, part, record);
       place.heads = this.#keepsHeads ? parts.map(({ bytes }) => bytes) : [];
-      this.#completed(partition);
+      this.#completed();
     }
   }
 }
 
-function slotKey(partition: number, slot: Slot): string {
-  return `${partition}.${slot}`;
+function emptySlot(): SlotState {
+  return { parts: new Map(), stored: new Map(), whole: undefined, heads: [] };
 }
 
 function toCompleteCheckpoint(
   slot: Slot,
   part: CheckpointPart,
   { sequence, timeUnixMs }: StoredRecord,
-  tombstones: number,
 ): CompleteCheckpoint {
   return {
     slot,
@@ -195,6 +200,5 @@ function toCompleteCheckpoint(
     sequence,
     timeUnixMs,
     partCount: part.count,
-    isOversized: exceedsTombstoneLimit(tombstones),
   };
 }

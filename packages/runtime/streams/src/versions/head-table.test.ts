@@ -1,17 +1,15 @@
 import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { HeadTable, MAX_TOMBSTONES, TOMBSTONE_TTL_MS } from "./head-table.ts";
-import { listHeads, loadHeads } from "./stored-heads.ts";
-import { decodeHead, encodeHead } from "./version-records.ts";
+import { decodeHeads, encodeHeads } from "./version-records.ts";
 
 const BODY = "a".repeat(64);
 
 function storeAndLoad(table: HeadTable, nowUnixMs: number): HeadTable {
   const loaded = new HeadTable();
-  const stored = listHeads(table).map(
-    ([id, head]) => [id, decodeHead(encodeHead(id, head))] as const,
-  );
-  loadHeads(loaded, stored, nowUnixMs, 1);
+  for (const [id, head] of decodeHeads(encodeHeads(table.toEntries())))
+    loaded.set(id, head, nowUnixMs, 1);
+  loaded.raiseFloor(table.floor);
   return loaded;
 }
 

@@ -3,8 +3,8 @@ import type { HeadState } from "./version-records.ts";
 /** How long a removed workload's version is kept. */
 export const TOMBSTONE_TTL_MS = 7 * 24 * 3_600_000;
 
-/** Maximum tombstones per partition. The oldest is forgotten first. */
-export const MAX_TOMBSTONES = 1_000;
+/** Maximum number of tombstones. The oldest is forgotten first. */
+export const MAX_TOMBSTONES = 64_000;
 
 /** A head, and its place in VERSIONS. */
 export interface LoggedHead extends HeadState {
@@ -13,15 +13,20 @@ export interface LoggedHead extends HeadState {
 }
 
 /**
- * The heads of one partition: those of the live workloads, and a bounded number of tombstones. Each
- * reader forgets tombstones by itself. Readers need not agree, because for each of them a removed
- * workload either has a tombstone or had no version above the floor.
+ * The heads of the live workloads, and a bounded number of tombstones. Each reader forgets
+ * tombstones by itself. Readers need not agree, because for each of them a removed workload
+ * either has a tombstone or had no version above the floor.
  */
 export class HeadTable {
   readonly #heads = new Map<string, LoggedHead>();
   /** When each workload with a tombstone was removed, oldest first. */
   readonly #removedUnixMs = new Map<string, number>();
+  readonly #maxTombstones: number;
   #floor = 0;
+
+  constructor(maxTombstones: number = MAX_TOMBSTONES) {
+    this.#maxTombstones = maxTombstones;
+  }
 
   get heads(): ReadonlyMap<string, LoggedHead> {
     return this.#heads;
@@ -49,7 +54,7 @@ export class HeadTable {
     const forgotten: string[] = [];
     for (const [workload, removedUnixMs] of this.#removedUnixMs) {
       const isExpired = nowUnixMs - removedUnixMs > TOMBSTONE_TTL_MS;
-      if (!isExpired && this.#removedUnixMs.size <= MAX_TOMBSTONES) break;
+      if (!isExpired && this.#removedUnixMs.size <= this.#maxTombstones) break;
       this.raiseFloor(this.#heads.get(workload)?.version ?? 0);
       this.#heads.delete(workload);
       this.#removedUnixMs.delete(workload);

@@ -7,12 +7,14 @@ import {
   streamState,
   type Task,
   waitForSignal,
-  yieldToMailbox,
 } from "@ringwall/actor";
+import type { VersionRecord } from "@ringwall/wire";
 import type { LogContext } from "../context.ts";
+import { readVersionRecord } from "../records.ts";
 import type { Checkpoints } from "./checkpoints.ts";
-import type { PartitionLog } from "./partition-log.ts";
-import type { AppliedVersionRecord, VersionLog } from "./version-log.ts";
+import { FormerPartitions } from "./former-partitions.ts";
+import { restoreLog } from "./restore-log.ts";
+import type { VersionChange, VersionLog } from "./version-log.ts";
 
 /** Delay before re-reading a lost stream or retrying a failed request. */
 const RETRY_DELAY_MS = 500;
@@ -20,19 +22,26 @@ const RETRY_DELAY_MS = 500;
 const TRIMMED = "records were trimmed before this instance had read them";
 
 /** Dependencies and options of a `VersionReader`. */
-interface VersionReaderDeps<Log extends PartitionLog> {
+interface VersionReaderDeps {
   readonly context: LogContext;
-  readonly versions: VersionLog<Log>;
+  readonly versions: VersionLog;
   readonly checkpoints: Checkpoints;
   /** Start after the checkpoints, or at the first record if the caller also needs the history. */
   readonly from: "checkpoints" | "all";
-  readonly on: VersionEvents<Log>;
+  readonly on: VersionEvents;
+}
+
+/** What a readable record of VERSIONS says, and what that has changed. */
+export interface ReadVersionRecord {
+  readonly content: VersionRecord["record"];
+  /** Undefined if the record was ignored. */
+  readonly change: VersionChange | undefined;
 }
 
 /** Callbacks of a `VersionReader`. */
-export interface VersionEvents<Log extends PartitionLog> {
-  /** Called for each VERSIONS record. `taken` is undefined if the record is unreadable. */
-  readonly version: (record: StoredRecord, taken: AppliedVersionRecord<Log> | undefined) => void;
+interface VersionEvents {
+  /** Called for each VERSIONS record. `read` is undefined if the record is unreadable. */
+  readonly version: (record: StoredRecord, read: ReadVersionRecord | undefined) => void;
   /** Called for each part of a checkpoint. */
   readonly checkpoint?: (isReadable: boolean) => void;
   /** Called once both streams have been read up to where they ended at the start. */
@@ -42,24 +51,22 @@ export interface VersionEvents<Log extends PartitionLog> {
    * yet. Discard what was read; it is read again.
    */
   readonly lost: (detail: string, isTrimmed: boolean) => void;
-  /** Called when CHECKPOINTS was recreated or rolled back after the partitions were restored. */
+  /** Called when CHECKPOINTS was recreated or rolled back after the log was restored. */
   readonly checkpointsLost?: (detail: string) => void;
 }
 
-/**
- * Reads CHECKPOINTS, then VERSIONS, and keeps following both. Each partition starts from its newest
- * complete checkpoint. If that checkpoint is from a different incarnation of VERSIONS, or covers
- * more than the stream has, the partition is marked as suspect until a higher epoch starts.
- */
-export class VersionReader<Log extends PartitionLog> {
-  readonly #deps: VersionReaderDeps<Log>;
+/** Reads CHECKPOINTS, restores the log from the newest one, reads VERSIONS, and keeps following both. */
+export class VersionReader {
+  readonly #deps: VersionReaderDeps;
   readonly #signal: string;
   #checkpoints: "reading" | "read" | "used" = "reading";
   #isCaughtUp = false;
   #lost: string | undefined;
+  #streamAtStart: StreamState | undefined;
+  #former: FormerPartitions | undefined;
   #endCheckpoints: () => void = () => undefined;
 
-  constructor(deps: VersionReaderDeps<Log>) {
+  constructor(deps: VersionReaderDeps) {
     this.#deps = deps;
     this.#signal = deps.context.tasks.newSignal();
   }
@@ -67,6 +74,19 @@ export class VersionReader<Log extends PartitionLog> {
   /** True once both streams have been read up to where they ended at the start. */
   get isCaughtUp(): boolean {
     return this.#isCaughtUp;
+  }
+
+  /** The state of VERSIONS when the reader last began to read it. */
+  get streamAtStart(): StreamState | undefined {
+    return this.#streamAtStart;
+  }
+
+  /** The partitions of a store from before 0.9.0, as long as the one log has not begun. */
+  get former(): FormerPartitions | undefined {
+    const { epoch, isEpochOpen, unreadEpoch } = this.#deps.versions;
+    // Once the log has had a batch, their heads are outdated, even if its start is lost.
+    if ((epoch > 0n && !isEpochOpen) || unreadEpoch > 0n) this.#former = undefined;
+    return this.#former;
   }
 
   start(): void {
@@ -100,9 +120,10 @@ export class VersionReader<Log extends PartitionLog> {
     yield* this.#until(() => this.#checkpoints === "read");
     const before = yield* this.#state();
     if (this.#lost !== undefined) return;
-    versions.streamAtStart = before;
+    this.#streamAtStart = before;
     yield* this.#restore(before);
-    const from = isWhole ? "all" : firstUncovered(versions.partitions, before);
+    const from = isWhole ? "all" : firstUncovered(versions, before);
+    let isRead = false;
     let { lastSequence } = before;
     const end = context.tasks.follow(
       { stream: "VERSIONS", from },
@@ -111,18 +132,20 @@ export class VersionReader<Log extends PartitionLog> {
           // New records have consecutive sequences. Only the checkpoints know what a gap held.
           if (record.sequence > lastSequence + 1) return this.reload(TRIMMED);
           lastSequence = Math.max(lastSequence, record.sequence);
-          on.version(record, versions.fold(record));
+          on.version(record, this.#fold(record));
         },
         caughtUp: () => {
-          this.#isCaughtUp = true;
+          isRead = true;
           context.tasks.signal(this.#signal);
-          on.caughtUp();
         },
         lost: (detail) => this.reload(detail),
       },
     );
-    yield* this.#until(() => this.#isCaughtUp);
+    yield* this.#until(() => isRead);
     if (this.#lost === undefined) {
+      this.#adoptFormer();
+      this.#isCaughtUp = true;
+      on.caughtUp();
       const after = yield* this.#state();
       if (wasReplaced(after, before))
         this.reload("the stream was replaced while it was being read");
@@ -136,24 +159,33 @@ export class VersionReader<Log extends PartitionLog> {
     while (this.#lost === undefined && !holds()) yield* waitForSignal(this.#signal);
   }
 
-  /** Restores each partition from its newest checkpoint. */
-  *#restore({ createdUnixNs, lastSequence }: StreamState): Task<void> {
+  *#restore(stream: StreamState): Task<void> {
     const { versions, checkpoints } = this.#deps;
-    for (const [partition, log] of versions.partitions.entries()) {
-      const newest = checkpoints.snapshot(partition);
-      // Within an epoch, the state in memory is ahead of the checkpoint. Only a higher epoch wins.
-      if (newest === undefined || newest.epoch <= log.epoch) continue;
-      log.restore(newest);
-      if (newest.streamCreatedUnixNs !== createdUnixNs) {
-        log.markSuspect("VERSIONS was recreated after the checkpoint");
-      } else if (newest.coveredSequence > lastSequence) {
-        const covered = newest.coveredSequence;
-        log.markSuspect(`VERSIONS ends at ${lastSequence}, the checkpoint covers ${covered}`);
-      }
-      yield* yieldToMailbox();
-    }
+    const newest = checkpoints.snapshot();
+    if (newest !== undefined) yield* restoreLog(versions, newest, stream);
+    this.#former = versions.epoch === 0n ? new FormerPartitions() : undefined;
+    if (this.#former !== undefined) yield* this.#former.restore(checkpoints, stream);
     checkpoints.dropHeads();
     this.#checkpoints = "used";
+  }
+
+  #fold(record: StoredRecord): ReadVersionRecord | undefined {
+    const { context, versions } = this.#deps;
+    const content = readVersionRecord(record);
+    if (content === undefined) return undefined;
+    // Reading `former` also frees the partitions once the log has begun.
+    const { former } = this;
+    if (record.subject === context.names.versions)
+      return { content, change: versions.fold(content, record) };
+    former?.fold(content, record);
+    return { content, change: undefined };
+  }
+
+  #adoptFormer(): void {
+    const { former } = this;
+    if (former === undefined || former.logs.size === 0) return;
+    const { inputs, timeUnixMs } = former;
+    this.#deps.versions.adopt(former.heads(), inputs, { sequence: 0, timeUnixMs });
   }
 
   *#state(): Task<StreamState> {
@@ -203,15 +235,10 @@ export class VersionReader<Log extends PartitionLog> {
 }
 
 /** Returns the first sequence that the checkpoints do not cover, or "all" to read everything. */
-function firstUncovered(
-  partitions: readonly PartitionLog[],
-  { lastSequence }: StreamState,
-): number | "all" {
-  const isSuspect = partitions.some(({ suspicion }) => suspicion !== undefined);
-  const covered = Math.min(...partitions.map((log) => log.lastSequence));
-  return isSuspect || covered === 0 || lastSequence === 0
+function firstUncovered(log: VersionLog, { lastSequence }: StreamState): number | "all" {
+  return log.suspicion !== undefined || log.lastSequence === 0 || lastSequence === 0
     ? "all"
-    : Math.min(covered + 1, lastSequence);
+    : Math.min(log.lastSequence + 1, lastSequence);
 }
 
 function wasReplaced(now: StreamState, before: StreamState): boolean {

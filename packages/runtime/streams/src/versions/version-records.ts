@@ -23,6 +23,15 @@ export interface HeadState {
   readonly removedUnixMs?: number;
 }
 
+/** A head as a checkpoint or the start of an epoch lists it. Version 0 stands for no head. */
+export interface StoredHead extends HeadState {
+  readonly refusal?: string;
+  readonly isWaiting?: true;
+}
+
+/** A workload's id and its head. */
+export type HeadEntry = readonly [string, StoredHead];
+
 /** One workload's version change from one body to another. */
 export interface Advance {
   readonly workload: string;
@@ -33,17 +42,16 @@ export interface Advance {
   readonly toVersion: number;
 }
 
-/** The version changes that one render batch causes in its partition. */
+/** The version changes that one render batch causes. */
 export interface Advances {
   readonly advances: readonly Advance[];
   readonly tombstones: readonly { readonly workload: string; readonly version: number }[];
   readonly refused: readonly { readonly workload: string; readonly reason: string }[];
-  /** Workloads whose refusal is cleared without a version change. */
+  readonly waiting: readonly string[];
+  /** Workloads that are no longer refused or waiting, and keep their version. */
   readonly accepted: readonly string[];
-  /** Number of invalid entries in the batch: malformed ids, or ids from another partition. */
+  /** Number of entries in the batch whose ids or digests are malformed. */
   readonly strangers: number;
-  /** The render batch's bit mask of the partitions that changed with it. Default: unknown. */
-  readonly changedPartitions?: bigint;
 }
 
 /** Upper bound of an entry's size without its strings: tags, lengths, versions and two digests. */
@@ -106,10 +114,10 @@ export function buildBatchRecords(
     refused.push({ $typeName: "ringwall.v1.RefusedWorkload", workload, reason });
   }
   for (const workload of said.accepted) draft(workload.length).accepted.push(workload);
+  for (const workload of said.waiting) draft(workload.length).waiting.push(workload);
   const last = batches.at(-1) ?? draft(0);
   return batches.map((batch) => {
     batch.more = batch !== last;
-    batch.changedPartitions = said.changedPartitions ?? 0n;
     const rendered = batch.more ? frame.before : frame.rendered;
     if (rendered !== undefined) batch.rendered = rendered;
     return create(VersionRecordSchema, { record: { case: "batch", value: batch } });
@@ -117,47 +125,68 @@ export function buildBatchRecords(
 }
 
 /** Builds the records that start an epoch: several if the heads do not fit in one message. */
-export function buildEpochRecords(
+export function* buildEpochRecords(
   epoch: bigint,
   reason: string,
-  heads: Iterable<readonly [string, HeadState]>,
+  entries: Iterable<HeadEntry>,
   inputs: Inputs | undefined,
-): VersionRecord[] {
-  return splitHeads(heads).map((part, index, parts) => {
-    const value = { epoch, reason, heads: part, more: index < parts.length - 1, inputs };
-    return create(VersionRecordSchema, { record: { case: "epochBegin", value } });
-  });
+): Generator<VersionRecord> {
+  const parts = splitHeads(entries);
+  for (const part of parts) {
+    const value = { epoch, reason, heads: encodeHeads(part), more: part !== parts.at(-1), inputs };
+    yield create(VersionRecordSchema, { record: { case: "epochBegin", value } });
+  }
 }
 
-/** Converts heads to protobuf, in lists that each fit in one message. Returns at least one list. */
-export function splitHeads(heads: Iterable<readonly [string, HeadState]>): Head[][] {
-  const parts: Head[][] = [[]];
+/** Splits heads into lists that each fit in one message. Returns at least one list. */
+export function splitHeads(entries: Iterable<HeadEntry>): HeadEntry[][] {
+  const parts: HeadEntry[][] = [[]];
   let bytes = 0;
-  for (const [workload, head] of heads) {
-    bytes += ENTRY_BYTES + workload.length;
+  for (const entry of entries) {
+    const [workload, { refusal = "" }] = entry;
+    const size = ENTRY_BYTES + workload.length + Buffer.byteLength(refusal);
+    bytes += size;
     if (bytes > PART_BYTES) {
       parts.push([]);
-      bytes = ENTRY_BYTES + workload.length;
+      bytes = size;
     }
-    parts.at(-1)?.push(encodeHead(workload, head));
+    parts.at(-1)?.push(entry);
   }
   return parts;
 }
 
+export function encodeHeads(entries: readonly HeadEntry[]): Head[] {
+  return entries.map(([workload, head]) => encodeHead(workload, head));
+}
+
 /** Converts a head to a protobuf message. */
-export function encodeHead(workload: string, head: HeadState): Head {
+export function encodeHead(workload: string, head: StoredHead): Head {
   return create(HeadSchema, {
     workload,
     version: BigInt(head.version),
     digest: fromHex(head.digest),
     removedUnixMs: BigInt(Math.trunc(head.removedUnixMs ?? 0)),
+    refusal: head.refusal ?? "",
+    isWaiting: head.isWaiting ?? false,
   });
 }
 
-/** The inverse of `encodeHead`. */
-export function decodeHead({ version, digest, removedUnixMs }: Head): HeadState {
-  const head = { version: Number(version), digest: toHex(digest) };
-  return removedUnixMs === 0n ? head : { ...head, removedUnixMs: Number(removedUnixMs) };
+/** The inverse of `encodeHeads`. Equal digests share one string. */
+export function decodeHeads(heads: readonly Head[]): HeadEntry[] {
+  const digests = new Map<string, string>();
+  return heads.map(({ workload, version, digest: bytes, removedUnixMs, refusal, isWaiting }) => {
+    const hex = toHex(bytes);
+    const digest = digests.get(hex) ?? hex;
+    digests.set(digest, digest);
+    const head = {
+      version: Number(version),
+      digest,
+      ...(removedUnixMs > 0n && { removedUnixMs: Number(removedUnixMs) }),
+      ...(refusal !== "" && { refusal }),
+      ...(isWaiting && { isWaiting }),
+    };
+    return [workload, head];
+  });
 }
 
 /** Encodes a VERSIONS record. */

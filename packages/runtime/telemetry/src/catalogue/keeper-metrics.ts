@@ -21,7 +21,7 @@ export const KEEPER_METRICS: readonly MetricDescription[] = [
   counter("ringwall_versions_malformed_total", "Malformed VERSIONS records"),
   counter(
     "ringwall_epochs_begun_total",
-    "Times the policy version log was restarted for a group of workloads, after a loss or a restore",
+    "Times the policy version log was restarted after a loss or a restore",
   ),
   counter(
     "ringwall_claims_overruled_total",

@@ -28,12 +28,8 @@ export const RENDERER_METRICS: readonly MetricDescription[] = [
   counter("ringwall_render_changed_total", "Policies changed or removed by renders"),
   counter("ringwall_render_batches_total", "Batches stored", { kind: ["full", "delta"] }),
   counter(
-    "ringwall_render_blocked_total",
-    "Full re-renders of policies postponed because a registry record can't be read",
-  ),
-  counter(
     "ringwall_render_reloads_total",
-    "Times the renderer reloaded a group of workloads after a failed write",
+    "Times the renderer reloaded its log after a failed write",
     {
       reason: FAILURES,
     },
@@ -48,6 +44,6 @@ export const RENDERER_METRICS: readonly MetricDescription[] = [
   counter("ringwall_content_put_total", "Policy content objects stored"),
   counter("ringwall_registry_unreadable_total", "Registry records that this build can't read"),
   counter("ringwall_unreadable_requests_total", "Requests that can't be read", {
-    type: ["ContentWant", "FullBatchWant"],
+    type: ["ContentWant"],
   }),
 ];

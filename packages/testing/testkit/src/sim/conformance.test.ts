@@ -25,7 +25,7 @@ const SPACES = {
     readers: [[], ["w.0.>"], ["w.0.alpha", "w.1.>"]],
   },
   VERSIONS: {
-    prefix: (names: Names) => names.version(0).slice(0, -1),
+    prefix: (names: Names) => `${names.prefix}.version.`,
     subjects: ["0", "1", "2", "3"],
     filters: [undefined, "*", "1", "2"],
     readers: [[], ["1"], ["0", "2"]],

@@ -29,13 +29,11 @@ function scripted(...chains: Effect[][]): Reducer & { seen: Message[] } {
  */
 class Counter implements Reducer {
   readonly slots: Slots;
-  readonly #bus: SimBus;
   readonly #instance: string;
   readonly #heads = new Map<string, { sequence: number; count: number; writing: string }>();
   #writes = 0;
 
   constructor(bus: SimBus, instance: string, slots: readonly string[]) {
-    this.#bus = bus;
     this.#instance = instance;
     this.slots = new Slots({ names: bus.names, instance, service: "counter", slots });
   }
@@ -76,7 +74,7 @@ class Counter implements Reducer {
   }
 
   #subject(slot: string): string {
-    return this.#bus.names.version(Number(slot.split(".")[1]));
+    return `rw.version.${slot.split(".")[1]}`;
   }
 
   #load(slot: string): Effect {
@@ -202,7 +200,7 @@ describe("SimBus", () => {
         kind: "append",
         tag: "a",
         stream: "VERSIONS",
-        subject: bus.names.version(0),
+        subject: bus.names.versions,
         payload: bytes("x"),
         expect: { sequence: 0 },
         write: "i:1",
@@ -228,14 +226,14 @@ describe("SimBus", () => {
       follow("VERSIONS"),
       follow("CONFIG"),
       follow("RENDERED"),
-      put(bus.names.version(0), "VERSIONS"),
-      put(bus.names.rendered(0), "RENDERED"),
+      put(bus.names.versions, "VERSIONS"),
+      put(bus.names.rendered, "RENDERED"),
       put(bus.names.configCommit, "CONFIG"),
     );
     bus.spawn("one", { create: () => reducer });
     bus.run(100);
     const copies = bus.backup();
-    bus.stream("RENDERED").append(bus.names.rendered(0), bytes("y"), {}, bus.wallMs);
+    bus.stream("RENDERED").append(bus.names.rendered, bytes("y"), {}, bus.wallMs);
     bus.run(100);
     bus.wipe(["VERSIONS"]);
     bus.run(100);

@@ -4,14 +4,7 @@ import { fromHex } from "@ringwall/wire";
 import { commitInputs } from "../../commits/summaries.ts";
 import type { KeeperLogs } from "../../context.ts";
 import type { HoldMonitor } from "../../held/hold-monitor.ts";
-import type { KeeperPartition } from "../keeper-partition.ts";
 import { LogTrimmer } from "./log-trimmer.ts";
-
-/** The logs that this instance currently checkpoints. */
-interface Owned {
-  readonly partitions: readonly number[];
-  readonly config: boolean;
-}
 
 interface CheckpointProgress {
   covered: number;
@@ -20,22 +13,22 @@ interface CheckpointProgress {
 }
 
 /**
- * Writes checkpoints for the logs that this instance owns, alternating between slots `a` and `b`,
- * and trims each log below its older checkpoint. Writes none while the control plane is held,
+ * Writes checkpoints while this instance is the writer, alternating between slots `a` and `b`,
+ * and trims the logs below the older checkpoint. Writes none while the control plane is held,
  * because a checkpoint must never confirm a state that is in doubt.
  */
 export class CheckpointWriter {
   readonly #context: KeeperLogs;
   readonly #held: HoldMonitor;
-  readonly #owned: () => Owned;
-  readonly #progress = new Map<number, CheckpointProgress>();
+  readonly #isWriter: () => boolean;
   readonly #trimmer: LogTrimmer;
+  #progress: CheckpointProgress | undefined;
   #configAtMs = Number.NEGATIVE_INFINITY;
 
-  constructor(context: KeeperLogs, held: HoldMonitor, owned: () => Owned) {
+  constructor(context: KeeperLogs, held: HoldMonitor, isWriter: () => boolean) {
     this.#context = context;
     this.#held = held;
-    this.#owned = owned;
+    this.#isWriter = isWriter;
     this.#trimmer = new LogTrimmer(context);
   }
 
@@ -63,30 +56,22 @@ export class CheckpointWriter {
 
   /** Runs one pass. Trims first, because a full store would reject the checkpoints. */
   *#runPass(): Task<void> {
-    const { versions } = this.#context;
     yield* this.#trimmer.measure();
-    for (const partition of this.#owned().partitions) {
-      yield* this.#trimmer.trim(partition, versions.partition(partition));
-    }
-    if (this.#owned().config && this.#mayWrite() && this.#isConfigDue()) yield* this.#writeConfig();
-    for (const partition of this.#owned().partitions) {
-      const partitionLog = versions.partition(partition);
-      if (this.#mayWrite() && this.#isDue(partition, partitionLog)) {
-        yield* this.#writePartition(partition, partitionLog);
-      }
-      if (this.#mayWrite()) yield* this.#emptyLeftoverParts(partition);
-    }
+    if (this.#isWriter()) yield* this.#trimmer.trim();
+    if (this.#mayWrite() && this.#isConfigDue()) yield* this.#writeConfig();
+    if (this.#mayWrite() && this.#isDue()) yield* this.#writeVersions();
+    if (this.#mayWrite()) yield* this.#emptyLeftoverParts();
   }
 
   /** Overwrites unused parts. Readers would not see a purge, and would keep outdated fences. */
-  *#emptyLeftoverParts(partition: number): Task<void> {
-    for (const { subject, sequence } of this.#context.checkpoints.leftoverParts(partition)) {
+  *#emptyLeftoverParts(): Task<void> {
+    for (const { subject, sequence } of this.#context.checkpoints.leftoverParts()) {
       yield* this.#store(subject, new Uint8Array(0), sequence);
     }
   }
 
   #mayWrite(): boolean {
-    return this.#held.isClear;
+    return this.#isWriter() && this.#held.isClear;
   }
 
   #isConfigDue(): boolean {
@@ -119,26 +104,27 @@ export class CheckpointWriter {
     const a = checkpoints.configs.get("a");
     const b = checkpoints.configs.get("b");
     const aIsOlder = a === undefined || (b !== undefined && a.coveredSequence <= b.coveredSequence);
-    yield* this.#store(names.checkpoint("config", 0, aIsOlder ? "a" : "b", 0), payload);
+    yield* this.#store(names.checkpoint("config", aIsOlder ? "a" : "b", 0), payload);
     this.#configAtMs = moment().monotonicMs;
     outbox.count("ringwall_checkpoints_total", { kind: "config" });
   }
 
-  #isDue(partition: number, partitionLog: KeeperPartition): boolean {
-    const { checkpoints, options, moment } = this.#context;
-    const { epoch, inputs, suspicion, records, lastSequence, isEpochOpen } = partitionLog;
-    if (epoch === 0n || inputs === undefined || suspicion !== undefined || isEpochOpen) {
-      return false;
-    }
+  /** False while the heads do not match the log's last inputs. */
+  #isWhole(): boolean {
+    const { epoch, inputs, suspicion, isEpochOpen, isBatchOpen } = this.#context.versions;
+    return epoch > 0n && inputs !== undefined && !suspicion && !isEpochOpen && !isBatchOpen;
+  }
+
+  #isDue(): boolean {
+    const { checkpoints, versions, options, moment } = this.#context;
+    const { epoch, records, lastSequence } = versions;
+    if (!this.#isWhole()) return false;
     const nowMs = moment().monotonicMs;
-    const stored = checkpoints.ofPartition(partition);
-    const [newest] = stored;
+    const [newest] = checkpoints.complete();
     if (newest === undefined || newest.epoch < epoch) return true;
-    if (stored.some(({ isOversized }) => isOversized)) return true;
-    const seen = this.#progress.get(partition);
+    const seen = this.#progress;
     if (seen === undefined || seen.covered !== newest.coveredSequence) {
-      const { coveredSequence } = newest;
-      this.#progress.set(partition, { covered: coveredSequence, records, atMs: nowMs });
+      this.#progress = { covered: newest.coveredSequence, records, atMs: nowMs };
       return false;
     }
     const { checkpointRecords, checkpointMs } = options;
@@ -146,13 +132,13 @@ export class CheckpointWriter {
     return records - seen.records >= checkpointRecords || (waited && lastSequence > seen.covered);
   }
 
-  *#writePartition(partition: number, partitionLog: KeeperPartition): Task<void> {
-    const { checkpoints, names, moment, outbox } = this.#context;
+  *#writeVersions(): Task<void> {
+    const { checkpoints, versions: log, names, moment, outbox } = this.#context;
     const versions = yield* streamState("VERSIONS");
     const config = yield* streamState("CONFIG");
     const { registry } = this.#held;
-    if (registry === undefined || !this.#mayWrite()) return;
-    const { epoch, inputs, rendered, records, lastSequence: covered } = partitionLog;
+    if (registry === undefined || !this.#mayWrite() || !this.#isWhole()) return;
+    const { epoch, inputs, rendered, records, lastSequence: covered } = log;
     const frame = {
       epoch,
       streamCreatedUnixNs: versions.createdUnixNs,
@@ -163,13 +149,13 @@ export class CheckpointWriter {
       configCreatedUnixNs: config.createdUnixNs,
     };
     // Use the empty slot, or overwrite the older checkpoint.
-    const slot = checkpoints.ofPartition(partition)[0]?.slot === "a" ? "b" : "a";
-    const parts = yield* encodeCheckpointParts(frame, partitionLog.headsToStore());
+    const slot = checkpoints.complete()[0]?.slot === "a" ? "b" : "a";
+    const parts = yield* encodeCheckpointParts(frame, log.headsToStore());
     for (const [index, payload] of parts.entries()) {
-      yield* this.#store(names.checkpoint("version", partition, slot, index), payload);
+      yield* this.#store(names.checkpoint("version", slot, index), payload);
     }
     // Records appended during the write count towards the next checkpoint.
-    this.#progress.set(partition, { covered, records, atMs: moment().monotonicMs });
+    this.#progress = { covered, records, atMs: moment().monotonicMs };
     outbox.count("ringwall_checkpoints_total", { kind: "version" });
   }
 

@@ -3,10 +3,9 @@ import { eventually, type NatsServer, startNats } from "@ringwall/testkit";
 import { VersionRecordSchema } from "@ringwall/wire";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { Rig } from "../../testing/rig.ts";
-import { body, inputsAt, StubRenderer, workloadsOf } from "../../testing/stub-renderer.ts";
+import { body, inputsAt, StubRenderer } from "../../testing/stub-renderer.ts";
 
-const PARTITION = 11;
-const [A = "", B = ""] = workloadsOf(PARTITION, 2);
+const [A, B] = ["web-1", "web-2"];
 const FAST = {
   "checkpoint-look-ms": "50",
   "checkpoint-records": "5",
@@ -42,7 +41,7 @@ describe("checkpoints, trimming and epochs", () => {
     await rig.firstCommit();
     await rig.registryTo(1_000);
     await rig.says(keeper, "");
-    await renderer.awaitRequest(PARTITION);
+    await renderer.awaitRequest();
     return keeper;
   }
 
@@ -53,13 +52,13 @@ describe("checkpoints, trimming and epochs", () => {
       revision += 1;
       const peer = `10.0.${revision >> 8}.${revision & 255}`;
       const set = { [A]: body(peer), ...(full ? { [B]: body() } : {}) };
-      await renderer.emit(PARTITION, { inputs: inputsAt(inputs, revision), full, set });
+      await renderer.emit({ inputs: inputsAt(inputs, revision), full, set });
     }
   }
 
   async function checkpoints(): Promise<string[]> {
     const { state } = await rig.bus.jsm.streams.info("rw-CHECKPOINTS", {
-      subjects_filter: `rw.checkpoint.version.${PARTITION}.>`,
+      subjects_filter: "rw.checkpoint.version.>",
     });
     return Object.keys(state.subjects ?? {}).sort();
   }
@@ -84,7 +83,7 @@ describe("checkpoints, trimming and epochs", () => {
       await stepsTo(revision);
     }
     await eventually("checkpoint b", async () => (await checkpoints()).length === 2);
-    await eventually("a trimmed log", async () => (await rig.versions(PARTITION)).length < 30);
+    await eventually("a trimmed log", async () => (await rig.versions()).length < 30);
     const before = await head(A);
     expect(before.version).toBe(33);
     await rig.end(keeper);
@@ -109,16 +108,8 @@ describe("checkpoints, trimming and epochs", () => {
     };
     const isShort = (count: number) => count < revision / 2;
     const { names } = rig.bus;
-    await eventually(
-      "a short VERSIONS",
-      () => stored("rw-VERSIONS", names.version(PARTITION)),
-      isShort,
-    );
-    await eventually(
-      "a short RENDERED",
-      () => stored("rw-RENDERED", names.rendered(PARTITION)),
-      isShort,
-    );
+    await eventually("a short VERSIONS", () => stored("rw-VERSIONS", names.versions), isShort);
+    await eventually("a short RENDERED", () => stored("rw-RENDERED", names.rendered), isShort);
     const before = await head(A);
     await rig.end(keeper);
     await rig.says(await rig.keeper(small), "");
@@ -131,12 +122,12 @@ describe("checkpoints, trimming and epochs", () => {
     await running();
     await change(1, true);
     const inputs = await rig.headInputs();
-    await renderer.emit(PARTITION, { inputs: inputsAt(inputs, ++revision), removed: [B] });
+    await renderer.emit({ inputs: inputsAt(inputs, ++revision), removed: [B] });
     const removal = await eventually(
       "the removal",
       () =>
         rig.bus.jsm.streams.getMessage("rw-VERSIONS", {
-          last_by_subj: rig.bus.names.version(PARTITION),
+          last_by_subj: rig.bus.names.versions,
         }),
       (message) => message !== null && isRemoval(message.data),
     );
@@ -193,7 +184,7 @@ describe("checkpoints, trimming and epochs", () => {
       ({ epoch }) => epoch > before.epoch,
     );
     expect(after.version).toBeGreaterThanOrEqual(3);
-    await eventually("a full batch is wanted", () => renderer.wanted.includes(PARTITION));
+    await eventually("a full batch is wanted", () => renderer.isWanted);
     await change(1, true);
     await eventually("the next version", async () => (await head(A)).version === after.version + 1);
     expect((await head(B)).version).toBe(1);
@@ -222,7 +213,7 @@ describe("checkpoints, trimming and epochs", () => {
     expect(after.version).toBe(5);
   });
 
-  it("hands a partition over when its keeper stops, with no extra version or epoch", async () => {
+  it("hands the log over when its keeper stops, with no extra version or epoch", async () => {
     const first = await running();
     await change(1, true);
     await stepsTo(1);
@@ -232,9 +223,7 @@ describe("checkpoints, trimming and epochs", () => {
     await change(1);
     await stepsTo(2);
     expect(await rig.steps(A)).toEqual(["0>1", "1>2"]);
-    const epochs = (await rig.versions(PARTITION)).filter(
-      ({ record }) => record.case === "epochBegin",
-    );
+    const epochs = (await rig.versions()).filter(({ record }) => record.case === "epochBegin");
     expect(epochs).toHaveLength(1);
   });
 });

@@ -1,7 +1,6 @@
 import { ask, type StreamState, scan, streamState, type Task } from "@ringwall/actor";
 import type { CompleteCheckpoint } from "@ringwall/streams";
 import type { KeeperLogs } from "../../context.ts";
-import type { KeeperPartition } from "../keeper-partition.ts";
 
 /** Fraction of the size limit to trim down to, so that the next trim is not due immediately. */
 const TRIM_TARGET = 0.75;
@@ -19,14 +18,14 @@ interface AgeSearch {
 
 /**
  * Trims VERSIONS and RENDERED. VERSIONS loses records that are too old or exceed the size limit,
- * but only below the older of a partition's two checkpoints. RENDERED is trimmed at most up to the
- * last consumed batch, where a restart resumes. The last message of a subject always stays, because
+ * but only below the older of the two checkpoints. RENDERED is trimmed at most up to the
+ * last consumed batch, where a restart resumes. The last message of a stream always stays, because
  * it is the fence. After a write fails on a full store, everything trimmable is removed: storing
  * the next policy matters more than history.
  */
 export class LogTrimmer {
   readonly #context: KeeperLogs;
-  /** The sequence below which each subject was last trimmed. */
+  /** The sequence below which each stream was last trimmed. */
   readonly #trimmed = new Map<string, number>();
   #needsRoom = false;
   /** VERSIONS sequence below which records exceed the size limit, or 0 if the stream fits. */
@@ -49,7 +48,7 @@ export class LogTrimmer {
     this.#needsRoom = true;
   }
 
-  /** Computes the size and age cut-offs for the following `trim` calls, and prunes the history index. */
+  /** Computes the size and age cut-offs for the next `trim`, and prunes the history index. */
   *measure(): Task<void> {
     const { options, versions } = this.#context;
     const state = yield* streamState("VERSIONS");
@@ -59,11 +58,7 @@ export class LogTrimmer {
     this.#needsRoom = false;
     const first = yield* this.#firstYoung(state);
     this.#ageCut = first > state.firstSequence ? first : 0;
-    for (const [partition, log] of versions.partitions.entries()) {
-      // Another instance may have trimmed already, and an idle partition holds back the stream's start.
-      const cut = this.#versionsCut(this.#olderCheckpoint(partition, log));
-      log.history.forgetRemovedBefore(Math.max(state.firstSequence, cut));
-    }
+    versions.history.forgetRemovedBefore(Math.max(state.firstSequence, this.#versionsCut()));
   }
 
   /** Returns the sequence of the first record that was within the age limit at the last search. */
@@ -86,25 +81,27 @@ export class LogTrimmer {
     return this.#search.sequence;
   }
 
-  /** Removes the records that a partition does not need. */
-  *trim(partition: number, log: KeeperPartition): Task<void> {
-    const { names } = this.#context;
-    const older = this.#olderCheckpoint(partition, log);
-    const taken = this.isOverLimit ? log.rendered : older?.rendered;
-    if (taken !== undefined && taken.streamCreatedUnixNs === log.rendered?.streamCreatedUnixNs) {
-      yield* this.#trimBelow("RENDERED", names.rendered(partition), Number(taken.sequence));
+  /** Removes the records that are no longer needed. */
+  *trim(): Task<void> {
+    const { names, versions } = this.#context;
+    const { rendered } = versions;
+    const taken = this.isOverLimit ? rendered : this.#olderCheckpoint()?.rendered;
+    if (taken !== undefined && taken.streamCreatedUnixNs === rendered?.streamCreatedUnixNs) {
+      yield* this.#trimBelow("RENDERED", names.renderedAll, Number(taken.sequence));
     }
-    yield* this.#trimBelow("VERSIONS", names.version(partition), this.#versionsCut(older));
+    yield* this.#trimBelow("VERSIONS", names.versionsAll, this.#versionsCut());
   }
 
-  #olderCheckpoint(partition: number, log: KeeperPartition): CompleteCheckpoint | undefined {
-    const whole = this.#context.checkpoints.ofPartition(partition);
-    return whole.some(({ epoch }) => epoch !== log.epoch) ? undefined : whole[1];
+  #olderCheckpoint(): CompleteCheckpoint | undefined {
+    const { checkpoints, versions } = this.#context;
+    const whole = checkpoints.complete();
+    return whole.some(({ epoch }) => epoch !== versions.epoch) ? undefined : whole[1];
   }
 
-  /** Returns the VERSIONS sequence below which a partition is trimmed, or 0. */
-  #versionsCut(older: CompleteCheckpoint | undefined): number {
-    return Math.min(older?.coveredSequence ?? 0, Math.max(this.#ageCut, this.#sizeCut));
+  /** Returns the sequence below which VERSIONS is trimmed, or 0. */
+  #versionsCut(): number {
+    const covered = this.#olderCheckpoint()?.coveredSequence ?? 0;
+    return Math.min(covered, Math.max(this.#ageCut, this.#sizeCut));
   }
 
   *#trimBelow(stream: "VERSIONS" | "RENDERED", subject: string, below: number): Task<void> {

@@ -1,10 +1,9 @@
 import { eventually, type NatsServer, startNats } from "@ringwall/testkit";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { Rig } from "../../testing/rig.ts";
-import { body, inputsAt, StubRenderer, workloadsOf } from "../../testing/stub-renderer.ts";
+import { body, inputsAt, StubRenderer } from "../../testing/stub-renderer.ts";
 
-const PARTITION = 5;
-const [A = ""] = workloadsOf(PARTITION, 1);
+const A = "web-1";
 
 describe("content garbage collection", () => {
   let nats: NatsServer;
@@ -37,11 +36,11 @@ describe("content garbage collection", () => {
     await rig.says(keeper, "");
     const inputs = await rig.firstCommit();
     await rig.registryTo(100);
-    await renderer.awaitRequest(PARTITION);
+    await renderer.awaitRequest();
     const peers = Array.from({ length: 12 }, (_, n) => `10.0.0.${n + 1}`);
     for (const [n, peer] of peers.entries()) {
       const set = { [A]: body(peer) };
-      await renderer.emit(PARTITION, { inputs: inputsAt(inputs, n + 1), full: n === 0, set });
+      await renderer.emit({ inputs: inputsAt(inputs, n + 1), full: n === 0, set });
     }
     await renderer.put(body("10.9.9.9"));
     await eventually("12 versions", async () => (await rig.steps(A)).length === 12);
@@ -82,7 +81,7 @@ describe("content garbage collection", () => {
     const inputs = await rig.firstCommit();
     await rig.registryTo(100);
     const set = { [A]: body("10.0.0.1") };
-    await renderer.emit(PARTITION, { inputs: inputsAt(inputs, 1), full: true, set });
+    await renderer.emit({ inputs: inputsAt(inputs, 1), full: true, set });
     await eventually("a version", async () => (await rig.steps(A)).length === 1);
     await rig.bus.jsm.streams.purge("rw-CONTENT");
     await renderer.put(body("10.9.9.9"));

@@ -217,12 +217,10 @@ export class GarbageCollector {
   *#heads(): Task<Set<string>> {
     const heads = new Set<string>();
     let looked = 0;
-    for (const partition of this.#deps.context.versions.partitions) {
-      for (const { digest } of partition.heads.values()) {
-        heads.add(digest);
-        looked += 1;
-        if (looked % HEADS_PER_STEP === 0) yield* yieldToMailbox();
-      }
+    for (const { digest } of this.#deps.context.versions.heads.values()) {
+      heads.add(digest);
+      looked += 1;
+      if (looked % HEADS_PER_STEP === 0) yield* yieldToMailbox();
     }
     heads.delete("");
     return heads;

@@ -16,7 +16,7 @@ export class RetainedBodies {
     this.#sinceUnixMs = BigInt(Math.trunc(sinceUnixMs));
   }
 
-  /** Adds the next batch of a partition. */
+  /** Adds the next batch. */
   addBatch(batch: VersionBatch): void {
     for (const { fromDigest, toDigest, advances } of batch.steps) {
       const to = toHex(toDigest);

@@ -2,8 +2,8 @@ import { readAt, scan, type Task } from "@ringwall/actor";
 import { ApiFailure } from "@ringwall/bus";
 import { compareBytes } from "@ringwall/byte-order";
 import { WIDE_SETS_ID } from "@ringwall/rendered";
-import { PARTITIONS, readBatch, readConfigRecord, readVersionRecord } from "@ringwall/streams";
-import type { CallResponseInit, Inputs, TraceCommitRequest } from "@ringwall/wire";
+import { readBatch, readConfigRecord, readVersionRecord } from "@ringwall/streams";
+import type { CallResponseInit, Inputs, TraceCommitRequest, VersionBatch } from "@ringwall/wire";
 import type { KeeperContext } from "../../context.ts";
 
 /** Maximum workloads per response. */
@@ -26,9 +26,8 @@ export function* traceCommit(
     throw new ApiFailure("not_found", `CONFIG has no commit ${configSequence}`);
   }
   const { timeUnixMs } = record;
-  const { rendered, unchanged } = yield* renderedAt(context, configSequence, timeUnixMs);
-  const { versioned, steps } = yield* versionedAt(context, configSequence, timeUnixMs, unchanged);
-  const partitions = [...new Set([...rendered.keys(), ...versioned.keys()])].sort((a, b) => a - b);
+  const renderedUnixMs = yield* renderedAt(context, configSequence, timeUnixMs);
+  const { versionedUnixMs, steps } = yield* versionedAt(context, configSequence, timeUnixMs);
   const workloads = [...steps.values()]
     .filter(({ workload }) => after === "" || compareBytes(workload, after) > 0)
     .sort((a, b) => compareBytes(a.workload, b.workload));
@@ -39,81 +38,77 @@ export function* traceCommit(
     claimedAuthor,
     message,
     storedUnixMs: BigInt(timeUnixMs),
-    partitions: partitions.map((partition) => ({
-      partition,
-      renderedUnixMs: BigInt(rendered.get(partition) ?? 0),
-      versionedUnixMs: BigInt(versioned.get(partition) ?? 0),
-    })),
+    renderedUnixMs: BigInt(renderedUnixMs),
+    versionedUnixMs: BigInt(versionedUnixMs),
     workloads: workloads.slice(0, MAX_WORKLOADS),
     more: workloads.length > MAX_WORKLOADS,
   };
 }
 
-/**
- * Returns when each partition was first rendered from this commit or a later one. `unchanged` is
- * the subset of partitions in which that render changed nothing.
- */
+/** Returns when the first batch from this commit or a later one was complete, or 0. */
 function* renderedAt(
-  { tasks, names }: KeeperContext,
-  sequence: bigint,
-  sinceUnixMs: number,
-): Task<{ rendered: Map<number, number>; unchanged: Map<number, number> }> {
-  const rendered = new Map<number, number>();
-  const unchanged = new Map<number, number>();
-  yield* scan(tasks, { stream: "RENDERED", from: { sinceUnixMs } }, (record) => {
-    const { inputs, index = 0, count = 1, unchanged: groups = [] } = readBatch(record) ?? {};
-    if (record.subject === names.renderedUnchanged) {
-      const reached = groups.filter((group) => reaches(group.inputs, sequence));
-      for (const partition of reached.flatMap(({ partitions }) => partitions)) {
-        if (!rendered.has(partition)) {
-          rendered.set(partition, record.timeUnixMs);
-          unchanged.set(partition, record.timeUnixMs);
-        }
-      }
-    } else {
-      const partition = partitionIn(record.subject);
-      // A multi-part batch takes the time of its last part.
-      if (reaches(inputs, sequence) && index + 1 >= count && !rendered.has(partition)) {
-        rendered.set(partition, record.timeUnixMs);
-      }
-    }
-    return rendered.size === PARTITIONS;
-  });
-  return { rendered, unchanged };
-}
-
-/** Returns when each partition was versioned at this commit, and the resulting version steps. */
-function* versionedAt(
   { tasks }: KeeperContext,
   sequence: bigint,
   sinceUnixMs: number,
-  unchanged: ReadonlyMap<number, number>,
-): Task<{ versioned: Map<number, number>; steps: Map<string, Step> }> {
-  const versioned = new Map(unchanged);
+): Task<number> {
+  let renderedUnixMs = 0;
+  yield* scan(tasks, { stream: "RENDERED", from: { sinceUnixMs } }, (record) => {
+    const { inputs, index = 0, count = 1 } = readBatch(record) ?? {};
+    if (reaches(inputs, sequence) && index + 1 >= count) renderedUnixMs = record.timeUnixMs;
+    return renderedUnixMs > 0;
+  });
+  return renderedUnixMs;
+}
+
+/**
+ * Returns the version steps of the first batch from this commit or a later one, and those of the workloads
+ * that it has left waiting. The time is 0 until all are known.
+ */
+function* versionedAt(
+  { tasks, names }: KeeperContext,
+  sequence: bigint,
+  sinceUnixMs: number,
+): Task<{ versionedUnixMs: number; steps: Map<string, Step> }> {
   const steps = new Map<string, Step>();
+  const waiting = new Set<string>();
+  /** The subjects whose first such batch has been read. */
+  const read = new Set<string>();
+  let versionedUnixMs = 0;
   yield* scan(tasks, { stream: "VERSIONS", from: { sinceUnixMs } }, (record) => {
     const content = readVersionRecord(record);
-    const partition = partitionIn(record.subject);
-    if (content?.case !== "batch" || versioned.has(partition)) return false;
-    const { inputs, more, steps: groups, refused } = content.value;
-    if (!reaches(inputs, sequence)) return false;
-    for (const { workload, fromVersion, toVersion } of groups.flatMap((each) => each.advances)) {
-      if (workload !== WIDE_SETS_ID)
-        steps.set(workload, { workload, fromVersion, version: toVersion });
-    }
-    for (const { workload } of refused) {
-      steps.set(workload, { workload, fromVersion: 0n, version: 0n });
-    }
-    if (!more) versioned.set(partition, record.timeUnixMs);
-    return versioned.size === PARTITIONS;
+    if (content?.case !== "batch" || !reaches(content.value.inputs, sequence)) return false;
+    const batch = content.value;
+    const isFirst = !read.has(record.subject);
+    // Former partitions do not say which of them a commit has changed, so their steps get no time.
+    const isFormer = record.subject !== names.versions;
+    if (isFormer ? batch.inputs?.configSequence !== sequence : isFirst && read.size > 0)
+      return true;
+    for (const step of stepsOf(batch))
+      if (waiting.delete(step.workload) || isFirst) steps.set(step.workload, step);
+    for (const { workload } of batch.tombstones) waiting.delete(workload);
+    for (const workload of batch.accepted) waiting.delete(workload);
+    if (isFirst) for (const workload of batch.waiting) waiting.add(workload);
+    if (batch.more) return false;
+    read.add(record.subject);
+    if (!isFormer && waiting.size === 0) versionedUnixMs = record.timeUnixMs;
+    return versionedUnixMs > 0;
   });
-  return { versioned, steps };
+  steps.delete(WIDE_SETS_ID);
+  return { versionedUnixMs, steps };
+}
+
+function stepsOf({ steps, refused }: VersionBatch): Step[] {
+  const advances = steps.flatMap((step) => step.advances);
+  return [
+    ...advances.map(({ workload, fromVersion, toVersion }) => ({
+      workload,
+      fromVersion,
+      version: toVersion,
+    })),
+    ...refused.map(({ workload }) => ({ workload, fromVersion: 0n, version: 0n })),
+  ];
 }
 
 function reaches(inputs: Inputs | undefined, sequence: bigint): boolean {
   return inputs !== undefined && inputs.configSequence >= sequence;
-}
-
-function partitionIn(subject: string): number {
-  return Number(subject.slice(subject.lastIndexOf(".") + 1));
 }

@@ -24,7 +24,7 @@ export function* readNodePolicy(
   if (!own.outboundRoutes.some(namedNodeRoute)) return undefined;
   const record = yield* readLast("REGISTRY", names.registryWorkload(partitionOf(pod), pod));
   const id = record?.headers[HEADER.host];
-  const head = id && versions.partition(partitionOf(id)).heads.get(id);
+  const head = id && versions.heads.get(id);
   if (!id || !head || head.digest === "") return undefined;
   const reading = yield* content.policy(head.digest, head.version, true);
   return reading.ok ? { id, policy: reading.policy } : undefined;

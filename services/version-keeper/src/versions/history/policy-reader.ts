@@ -1,7 +1,7 @@
 import { readAt, type Task } from "@ringwall/actor";
 import { ApiFailure } from "@ringwall/bus";
 import { bodyDigestBytes, marshal, nodeRoutes, withNodeRoutes } from "@ringwall/rendered";
-import { PART_BYTES, partitionOf, type UnchangedLog, wideSetsOf } from "@ringwall/streams";
+import { PART_BYTES, wideSetsOf } from "@ringwall/streams";
 import type { CallResponseInit, GetPolicyRequest, GetPolicyResponse } from "@ringwall/wire";
 import type { KeeperLogs } from "../../context.ts";
 import type { ContentStore } from "../content/content-store.ts";
@@ -23,14 +23,12 @@ interface LargePolicy {
 export class PolicyReader {
   readonly #logs: KeeperLogs;
   readonly #content: ContentStore;
-  readonly #unchanged: Pick<UnchangedLog, "reached">;
   /** Caches the last multi-part policy, because a client requests its parts in succession. */
   #lastLargePolicy: LargePolicy | undefined;
 
-  constructor(logs: KeeperLogs, content: ContentStore, unchanged: Pick<UnchangedLog, "reached">) {
+  constructor(logs: KeeperLogs, content: ContentStore) {
     this.#logs = logs;
     this.#content = content;
-    this.#unchanged = unchanged;
   }
 
   /**
@@ -73,7 +71,7 @@ export class PolicyReader {
 
   *#find(request: GetPolicyRequest): Task<Wanted> {
     const { workload } = request;
-    const log = this.#logs.versions.partition(partitionOf(workload));
+    const log = this.#logs.versions;
     const head = log.heads.get(workload);
     if (head === undefined) {
       throw new ApiFailure("not_found", `workload ${workload} has no version`);
@@ -91,13 +89,12 @@ export class PolicyReader {
       const message = `workload ${workload} was removed at version ${head.version}`;
       throw new ApiFailure("not_found", message);
     }
-    const { inputs, epoch } = log;
-    const wideSets = wideSetsOf(this.#unchanged.reached(partitionOf(workload), inputs));
-    return { version, digest: head.digest, wideSets, inputs, epoch };
+    const inputs = log.waiting.get(workload) ?? log.inputs;
+    return { version, digest: head.digest, wideSets: wideSetsOf(inputs), inputs, epoch: log.epoch };
   }
 
   *#past(workload: string, version: number): Task<PastVersion | undefined> {
-    const log = this.#logs.versions.partition(partitionOf(workload));
+    const log = this.#logs.versions;
     for (const sequence of log.history.newestFirst(workload)) {
       const record = yield* readAt("VERSIONS", sequence);
       const past = record === undefined ? undefined : pastVersion(record, workload);

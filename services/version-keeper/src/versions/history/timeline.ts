@@ -1,6 +1,6 @@
 import { readAt, type Task } from "@ringwall/actor";
 import { WIDE_SETS_ID } from "@ringwall/rendered";
-import { isBelow, partitionOf, wideSetsOf } from "@ringwall/streams";
+import { isBelow, wideSetsOf } from "@ringwall/streams";
 import type { KeeperLogs } from "../../context.ts";
 import { type PastVersion, pastVersion } from "./past-version.ts";
 
@@ -24,7 +24,7 @@ export function* readTimeline(
   const hasWideSets = workload !== WIDE_SETS_ID && own.some(({ inputs }) => inputs?.wideSets);
   const lists = hasWideSets ? yield* readVersions(versions, WIDE_SETS_ID, Infinity) : [];
   const changes: PastChange[] = [];
-  // The versions and the lists are in different partitions, so only their inputs order them.
+  // In a former partition, only their inputs order the versions and the lists.
   for (const past of own) {
     const earlier = takeWhile(lists, ({ inputs }) => isBelow(inputs, past.inputs));
     for (const list of earlier) addList(changes, list);
@@ -51,7 +51,7 @@ function* readVersions(
   workload: string,
   most: number,
 ): Task<PastVersion[]> {
-  const { history } = versions.partition(partitionOf(workload));
+  const { history } = versions;
   const found: PastVersion[] = [];
   for (const sequence of history.newestFirst(workload).slice(0, most)) {
     const record = yield* readAt("VERSIONS", sequence);

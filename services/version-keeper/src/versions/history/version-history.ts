@@ -1,7 +1,7 @@
 import { type Task, yieldToMailbox } from "@ringwall/actor";
 import { ApiFailure } from "@ringwall/bus";
 import { describeChanges, diff, wideSetNames } from "@ringwall/rendered";
-import { PART_BYTES, partitionOf } from "@ringwall/streams";
+import { PART_BYTES } from "@ringwall/streams";
 import { type CallResponseInit, fromHex, type ListHistoryRequest } from "@ringwall/wire";
 import type { KeeperLogs } from "../../context.ts";
 import type { ContentStore } from "../content/content-store.ts";
@@ -23,8 +23,7 @@ export function* listHistory(
   content: ContentStore,
   { workload, limit }: ListHistoryRequest,
 ): Task<CallResponseInit<"policy.history">> {
-  const log = versions.partition(partitionOf(workload));
-  if (!log.heads.has(workload)) {
+  if (!versions.heads.has(workload)) {
     throw new ApiFailure("not_found", `workload ${workload} has no version`);
   }
   const entries = [];

@@ -63,21 +63,20 @@ async function trace(session: Session, name: string | undefined, all: boolean): 
       hops,
       rollout: found.rollout,
       exact: found.isExact,
-      workloads: found.workloads.map((workload) => workloadJson(workload)),
+      workloads: found.workloads.map((workload) => workloadJson(found, workload)),
     },
     () => formatTrace(out, found, hops, all),
   );
 }
 
-function workloadJson(workload: TracedWorkload) {
-  const { id, partition, fromVersion, version, status } = workload;
+function workloadJson(found: CommitTrace, workload: TracedWorkload) {
+  const { id, fromVersion, version, status } = workload;
   return {
     id,
-    partition,
     fromVersion,
     version,
-    renderedAt: toIsoOrNull(workload.renderedUnixMs),
-    versionedAt: toIsoOrNull(workload.versionedUnixMs),
+    renderedAt: toIsoOrNull(found.renderedUnixMs),
+    versionedAt: toIsoOrNull(found.versionedUnixMs),
     ackedAt: toIsoOrNull(workload.ackedUnixMs),
     ackedVersion: status?.ackedVersion ?? 0n,
     state: stateName(status?.state ?? AgentState.OFFLINE),
@@ -130,8 +129,6 @@ export function formatTrace(
     [
       { title: "WORKLOAD", cell: (row) => paint.bold(row.id) },
       { title: "VERSION", cell: versionText, align: "right" },
-      { title: "RENDERED", cell: (row) => after(row.renderedUnixMs), align: "right" },
-      { title: "VERSIONED", cell: (row) => after(row.versionedUnixMs), align: "right" },
       { title: "ACKED", cell: (row) => after(row.ackedUnixMs), align: "right" },
       {
         title: "STATE",
@@ -147,10 +144,9 @@ export function formatTrace(
   return lines;
 }
 
-/** The first two stages count parts of the store, whose number means nothing to the reader. */
 function doneText({ hop, done, of }: Hop): string {
   if (hop === "acked") return `${done}/${of}`;
-  return done === of ? "all" : `${Math.floor((done * 100) / of)} %`;
+  return done === of ? "all" : "-";
 }
 
 function versionText({ fromVersion, version }: TracedWorkload): string {

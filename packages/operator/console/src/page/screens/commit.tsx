@@ -8,13 +8,6 @@ import { ViewLink, WorkloadLink } from "../components/view-link.tsx";
 import { CommitEffect } from "./commit-effect.tsx";
 import { RolloutStatus } from "./rollout-status.tsx";
 
-const STAGE_UNITS: Readonly<Record<RolloutStage["name"], string>> = {
-  stored: "",
-  rendered: "partitions",
-  versioned: "partitions",
-  acknowledged: "hosts",
-};
-
 /** Shows what one commit opened and closed, its hosts, its diff and the stages of its rollout. */
 export function CommitScreen({ sequence }: { readonly sequence: number }) {
   const answered = useQuery("commit", { sequence });
@@ -159,7 +152,17 @@ function Rest({ of: { items, total } }: { readonly of: FirstOf<unknown> }) {
   return <p class="caption">and {formatNumber(total - items.length)} more</p>;
 }
 
-function StageItem({ hop: { name, done, of, lastMs } }: { readonly hop: RolloutStage }) {
+function describeStage({ name, done, of, lastMs }: RolloutStage): string {
+  if (name === "stored") return "";
+  if (of === 0) return "no hosts affected";
+  const hosts =
+    name === "acknowledged" ? [`${formatNumber(done)} of ${formatNumber(of)} hosts`] : [];
+  const time = lastMs === undefined ? [] : [`after ${formatDuration(lastMs)}`];
+  return [...hosts, ...time].join(", ");
+}
+
+function StageItem({ hop }: { readonly hop: RolloutStage }) {
+  const { name, done, of } = hop;
   const isDone = done >= of;
   return (
     <li class={isDone ? "done" : "open"}>
@@ -167,16 +170,7 @@ function StageItem({ hop: { name, done, of, lastMs } }: { readonly hop: RolloutS
         {isDone ? "●" : "◐"}
       </span>
       <strong>{name}</strong>
-      <span class="caption">
-        {name === "stored"
-          ? ""
-          : of === 0
-            ? "no hosts affected"
-            : `${formatNumber(done)} of ${formatNumber(of)} ${STAGE_UNITS[name]}`}
-        {lastMs === undefined || name === "stored" || of === 0
-          ? ""
-          : `, after ${formatDuration(lastMs)}`}
-      </span>
+      <span class="caption">{describeStage(hop)}</span>
     </li>
   );
 }

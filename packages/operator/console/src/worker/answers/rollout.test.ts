@@ -1,5 +1,5 @@
 import { create, type MessageInitShape } from "@bufbuild/protobuf";
-import { type Operator, PARTITIONS } from "@ringwall/client";
+import type { Operator } from "@ringwall/client";
 import {
   AgentState,
   ConvergenceResponseSchema,
@@ -20,7 +20,6 @@ class Plane {
     acked: 1,
   };
   statuses: MessageInitShape<typeof WorkloadStatusSchema>[] = [HAVING];
-  partitions = PARTITIONS;
   versionedUnixMs = STORED + 5n;
   traces = 0;
   // The cast is safe because a trace only uses `call`.
@@ -40,10 +39,7 @@ class Plane {
     const { versionedUnixMs } = this;
     return create(TraceCommitResponseSchema, {
       storedUnixMs: STORED,
-      partitions: Array.from({ length: this.partitions }, (_, partition) => ({
-        partition,
-        versionedUnixMs,
-      })),
+      versionedUnixMs,
       workloads: [{ workload: "db-1", fromVersion: 1n, version: 2n }],
     });
   }
@@ -52,7 +48,7 @@ class Plane {
 const lacking = (workload: string, reason: string) => [{ workload, reason }];
 
 describe("the rollout of a commit", () => {
-  it("is under way until every partition has the commit, even if all known hosts have it", async () => {
+  it("is under way until the log has the commit, even if all known hosts have it", async () => {
     const plane = new Plane();
     plane.convergence = { rendered: false, agents: 1, acked: 1 };
     expect((await plane.read()).reached.state).toBe("under-way");
@@ -100,7 +96,7 @@ describe("the rollout of a commit", () => {
     expect((await plane.read()).reached).toMatchObject({ state: "converged", text: "1 host" });
   });
 
-  it.each([{ partitions: 60 }, { versionedUnixMs: STORED + 86_400_000n }])(
+  it.each([{ versionedUnixMs: 0n }, { versionedUnixMs: STORED + 86_400_000n }])(
     "doubts the hosts of a commit whose records were trimmed (%#)",
     async (trimmed) => {
       expect((await Object.assign(new Plane(), trimmed).read()).doubt).toContain("trimmed");

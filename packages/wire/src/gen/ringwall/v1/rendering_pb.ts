@@ -16,11 +16,11 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file ringwall/v1/rendering.proto.
  */
 export const file_ringwall_v1_rendering: GenFile = /*@__PURE__*/
-  fileDesc("ChtyaW5nd2FsbC92MS9yZW5kZXJpbmcucHJvdG8SC3Jpbmd3YWxsLnYxIqoCCgtSZW5kZXJCYXRjaBIjCgZpbnB1dHMYASABKAsyEy5yaW5nd2FsbC52MS5JbnB1dHMSDAoEZnVsbBgCIAEoCBINCgVpbmRleBgDIAEoDRINCgVjb3VudBgEIAEoDRIoCgNzZXQYBSADKAsyGy5yaW5nd2FsbC52MS5Cb2R5QXNzaWdubWVudBIPCgdyZW1vdmVkGAYgAygJEi0KB3JlZnVzZWQYByADKAsyHC5yaW5nd2FsbC52MS5SZWZ1c2VkV29ya2xvYWQSMwoJdW5jaGFuZ2VkGAggAygLMiAucmluZ3dhbGwudjEuVW5jaGFuZ2VkUGFydGl0aW9ucxIaChJjaGFuZ2VkX3BhcnRpdGlvbnMYCSABKAYSDwoHcmVuZXdlZBgKIAMoCSJyChNVbmNoYW5nZWRQYXJ0aXRpb25zEiIKBWJhdGNoGAEgASgLMhMucmluZ3dhbGwudjEuSW5wdXRzEiMKBmlucHV0cxgCIAEoCzITLnJpbmd3YWxsLnYxLklucHV0cxISCgpwYXJ0aXRpb25zGAMgAygNIjMKDkJvZHlBc3NpZ25tZW50Eg4KBmRpZ2VzdBgBIAEoDBIRCgl3b3JrbG9hZHMYAiADKAkiMwoPUmVmdXNlZFdvcmtsb2FkEhAKCHdvcmtsb2FkGAEgASgJEg4KBnJlYXNvbhgCIAEoCSJ1Cg1WZXJzaW9uUmVjb3JkEioKBWJhdGNoGAEgASgLMhkucmluZ3dhbGwudjEuVmVyc2lvbkJhdGNoSAASLgoLZXBvY2hfYmVnaW4YAiABKAsyFy5yaW5nd2FsbC52MS5FcG9jaEJlZ2luSABCCAoGcmVjb3JkIsQCCgxWZXJzaW9uQmF0Y2gSDQoFZXBvY2gYASABKAQSIwoGaW5wdXRzGAIgASgLMhMucmluZ3dhbGwudjEuSW5wdXRzEioKCHJlbmRlcmVkGAMgASgLMhgucmluZ3dhbGwudjEuTG9nUG9zaXRpb24SJwoFc3RlcHMYBCADKAsyGC5yaW5nd2FsbC52MS5WZXJzaW9uU3RlcBIqCgp0b21ic3RvbmVzGAUgAygLMhYucmluZ3dhbGwudjEuVG9tYnN0b25lEi0KB3JlZnVzZWQYBiADKAsyHC5yaW5nd2FsbC52MS5SZWZ1c2VkV29ya2xvYWQSEAoIYWNjZXB0ZWQYByADKAkSFAoMdGltZV91bml4X21zGAggASgEEgwKBG1vcmUYCSABKAgSGgoSY2hhbmdlZF9wYXJ0aXRpb25zGAogASgGIj8KC0xvZ1Bvc2l0aW9uEh4KFnN0cmVhbV9jcmVhdGVkX3VuaXhfbnMYASABKAQSEAoIc2VxdWVuY2UYAiABKAQiZQoLVmVyc2lvblN0ZXASEwoLZnJvbV9kaWdlc3QYASABKAwSEQoJdG9fZGlnZXN0GAIgASgMEi4KCGFkdmFuY2VzGAMgAygLMhwucmluZ3dhbGwudjEuV29ya2xvYWRBZHZhbmNlIk0KD1dvcmtsb2FkQWR2YW5jZRIQCgh3b3JrbG9hZBgBIAEoCRIUCgxmcm9tX3ZlcnNpb24YAiABKAQSEgoKdG9fdmVyc2lvbhgDIAEoBCIuCglUb21ic3RvbmUSEAoId29ya2xvYWQYASABKAkSDwoHdmVyc2lvbhgCIAEoBCKAAQoKRXBvY2hCZWdpbhINCgVlcG9jaBgBIAEoBBIOCgZyZWFzb24YAiABKAkSIAoFaGVhZHMYAyADKAsyES5yaW5nd2FsbC52MS5IZWFkEiMKBmlucHV0cxgEIAEoCzITLnJpbmd3YWxsLnYxLklucHV0cxIMCgRtb3JlGAUgASgIIlIKBEhlYWQSEAoId29ya2xvYWQYASABKAkSDwoHdmVyc2lvbhgCIAEoBBIOCgZkaWdlc3QYAyABKAwSFwoPcmVtb3ZlZF91bml4X21zGAQgASgEIrYCChFWZXJzaW9uQ2hlY2twb2ludBINCgVlcG9jaBgBIAEoBBIeChZzdHJlYW1fY3JlYXRlZF91bml4X25zGAIgASgEEhgKEGNvdmVyZWRfc2VxdWVuY2UYAyABKAQSIwoGaW5wdXRzGAQgASgLMhMucmluZ3dhbGwudjEuSW5wdXRzEioKCHJlbmRlcmVkGAUgASgLMhgucmluZ3dhbGwudjEuTG9nUG9zaXRpb24SIAoFaGVhZHMYBiADKAsyES5yaW5nd2FsbC52MS5IZWFkEhQKDHRvdGFsX2RpZ2VzdBgHIAEoDBINCgVjb3VudBgIIAEoDRIgChhyZWdpc3RyeV9jcmVhdGVkX3VuaXhfbnMYCSABKAQSHgoWY29uZmlnX2NyZWF0ZWRfdW5peF9ucxgKIAEoBCI5CgtDb250ZW50V2FudBIPCgdkaWdlc3RzGAEgAygMEhkKEXJlZ2lzdHJ5X3JldmlzaW9uGAIgASgEIiIKDUZ1bGxCYXRjaFdhbnQSEQoJcGFydGl0aW9uGAEgASgNIlcKC0hlbGRSZXF1ZXN0EiEKBHJlYWQYASABKAsyEy5yaW5nd2FsbC52MS5JbnB1dHMSJQoIcmVuZGVyZWQYAiABKAsyEy5yaW5nd2FsbC52MS5JbnB1dHMiHgoMSGVsZFJlc3BvbnNlEg4KBnJlYXNvbhgBIAEoCSJ1CgxDbGFpbVJlcXVlc3QSEAoId29ya2xvYWQYASABKAkSDQoFZXBvY2gYAiABKAQSDwoHdmVyc2lvbhgDIAEoBBIOCgZkaWdlc3QYBCABKAwSIwoGaW5wdXRzGAUgASgLMhMucmluZ3dhbGwudjEuSW5wdXRzInQKDUNsYWltUmVzcG9uc2USJAoFZXJyb3IYASABKAsyFS5yaW5nd2FsbC52MS5BcGlFcnJvchIfCgRoZWFkGAIgASgLMhEucmluZ3dhbGwudjEuSGVhZBINCgVlcG9jaBgDIAEoBBINCgVtb3ZlZBgEIAEoCGIGcHJvdG8z", [file_ringwall_v1_config, file_ringwall_v1_inputs]);
+  fileDesc("ChtyaW5nd2FsbC92MS9yZW5kZXJpbmcucHJvdG8SC3Jpbmd3YWxsLnYxIpUCCgtSZW5kZXJCYXRjaBIjCgZpbnB1dHMYASABKAsyEy5yaW5nd2FsbC52MS5JbnB1dHMSDAoEZnVsbBgCIAEoCBINCgVpbmRleBgDIAEoDRINCgVjb3VudBgEIAEoDRIoCgNzZXQYBSADKAsyGy5yaW5nd2FsbC52MS5Cb2R5QXNzaWdubWVudBIPCgdyZW1vdmVkGAYgAygJEi0KB3JlZnVzZWQYByADKAsyHC5yaW5nd2FsbC52MS5SZWZ1c2VkV29ya2xvYWQSDwoHcmVuZXdlZBgKIAMoCRIPCgd3YWl0aW5nGAsgAygJSgQICBAJSgQICRAKUgl1bmNoYW5nZWRSEmNoYW5nZWRfcGFydGl0aW9ucyIzCg5Cb2R5QXNzaWdubWVudBIOCgZkaWdlc3QYASABKAwSEQoJd29ya2xvYWRzGAIgAygJIjMKD1JlZnVzZWRXb3JrbG9hZBIQCgh3b3JrbG9hZBgBIAEoCRIOCgZyZWFzb24YAiABKAkidQoNVmVyc2lvblJlY29yZBIqCgViYXRjaBgBIAEoCzIZLnJpbmd3YWxsLnYxLlZlcnNpb25CYXRjaEgAEi4KC2Vwb2NoX2JlZ2luGAIgASgLMhcucmluZ3dhbGwudjEuRXBvY2hCZWdpbkgAQggKBnJlY29yZCLTAgoMVmVyc2lvbkJhdGNoEg0KBWVwb2NoGAEgASgEEiMKBmlucHV0cxgCIAEoCzITLnJpbmd3YWxsLnYxLklucHV0cxIqCghyZW5kZXJlZBgDIAEoCzIYLnJpbmd3YWxsLnYxLkxvZ1Bvc2l0aW9uEicKBXN0ZXBzGAQgAygLMhgucmluZ3dhbGwudjEuVmVyc2lvblN0ZXASKgoKdG9tYnN0b25lcxgFIAMoCzIWLnJpbmd3YWxsLnYxLlRvbWJzdG9uZRItCgdyZWZ1c2VkGAYgAygLMhwucmluZ3dhbGwudjEuUmVmdXNlZFdvcmtsb2FkEhAKCGFjY2VwdGVkGAcgAygJEhQKDHRpbWVfdW5peF9tcxgIIAEoBBIMCgRtb3JlGAkgASgIEg8KB3dhaXRpbmcYCyADKAlKBAgKEAtSEmNoYW5nZWRfcGFydGl0aW9ucyI/CgtMb2dQb3NpdGlvbhIeChZzdHJlYW1fY3JlYXRlZF91bml4X25zGAEgASgEEhAKCHNlcXVlbmNlGAIgASgEImUKC1ZlcnNpb25TdGVwEhMKC2Zyb21fZGlnZXN0GAEgASgMEhEKCXRvX2RpZ2VzdBgCIAEoDBIuCghhZHZhbmNlcxgDIAMoCzIcLnJpbmd3YWxsLnYxLldvcmtsb2FkQWR2YW5jZSJNCg9Xb3JrbG9hZEFkdmFuY2USEAoId29ya2xvYWQYASABKAkSFAoMZnJvbV92ZXJzaW9uGAIgASgEEhIKCnRvX3ZlcnNpb24YAyABKAQiLgoJVG9tYnN0b25lEhAKCHdvcmtsb2FkGAEgASgJEg8KB3ZlcnNpb24YAiABKAQigAEKCkVwb2NoQmVnaW4SDQoFZXBvY2gYASABKAQSDgoGcmVhc29uGAIgASgJEiAKBWhlYWRzGAMgAygLMhEucmluZ3dhbGwudjEuSGVhZBIjCgZpbnB1dHMYBCABKAsyEy5yaW5nd2FsbC52MS5JbnB1dHMSDAoEbW9yZRgFIAEoCCJ3CgRIZWFkEhAKCHdvcmtsb2FkGAEgASgJEg8KB3ZlcnNpb24YAiABKAQSDgoGZGlnZXN0GAMgASgMEhcKD3JlbW92ZWRfdW5peF9tcxgEIAEoBBIPCgdyZWZ1c2FsGAUgASgJEhIKCmlzX3dhaXRpbmcYBiABKAgitgIKEVZlcnNpb25DaGVja3BvaW50Eg0KBWVwb2NoGAEgASgEEh4KFnN0cmVhbV9jcmVhdGVkX3VuaXhfbnMYAiABKAQSGAoQY292ZXJlZF9zZXF1ZW5jZRgDIAEoBBIjCgZpbnB1dHMYBCABKAsyEy5yaW5nd2FsbC52MS5JbnB1dHMSKgoIcmVuZGVyZWQYBSABKAsyGC5yaW5nd2FsbC52MS5Mb2dQb3NpdGlvbhIgCgVoZWFkcxgGIAMoCzIRLnJpbmd3YWxsLnYxLkhlYWQSFAoMdG90YWxfZGlnZXN0GAcgASgMEg0KBWNvdW50GAggASgNEiAKGHJlZ2lzdHJ5X2NyZWF0ZWRfdW5peF9ucxgJIAEoBBIeChZjb25maWdfY3JlYXRlZF91bml4X25zGAogASgEIjkKC0NvbnRlbnRXYW50Eg8KB2RpZ2VzdHMYASADKAwSGQoRcmVnaXN0cnlfcmV2aXNpb24YAiABKAQiVwoLSGVsZFJlcXVlc3QSIQoEcmVhZBgBIAEoCzITLnJpbmd3YWxsLnYxLklucHV0cxIlCghyZW5kZXJlZBgCIAEoCzITLnJpbmd3YWxsLnYxLklucHV0cyIeCgxIZWxkUmVzcG9uc2USDgoGcmVhc29uGAEgASgJInUKDENsYWltUmVxdWVzdBIQCgh3b3JrbG9hZBgBIAEoCRINCgVlcG9jaBgCIAEoBBIPCgd2ZXJzaW9uGAMgASgEEg4KBmRpZ2VzdBgEIAEoDBIjCgZpbnB1dHMYBSABKAsyEy5yaW5nd2FsbC52MS5JbnB1dHMidAoNQ2xhaW1SZXNwb25zZRIkCgVlcnJvchgBIAEoCzIVLnJpbmd3YWxsLnYxLkFwaUVycm9yEh8KBGhlYWQYAiABKAsyES5yaW5nd2FsbC52MS5IZWFkEg0KBWVwb2NoGAMgASgEEg0KBW1vdmVkGAQgASgIYgZwcm90bzM", [file_ringwall_v1_config, file_ringwall_v1_inputs]);
 
 /**
- * The changes to one partition from one debounce window. A large batch is split into parts and is
- * complete with its last part.
+ * The changes from one render, which may be none. A large batch is split into parts and is complete
+ * with its last part.
  *
  * @generated from message ringwall.v1.RenderBatch
  */
@@ -33,7 +33,7 @@ export type RenderBatch = Message<"ringwall.v1.RenderBatch"> & {
   inputs?: Inputs | undefined;
 
   /**
-   * True if the batch lists the whole partition, so any workload that it omits is removed.
+   * True if the batch lists every workload, so any that it omits is removed.
    *
    * @generated from field: bool full = 2;
    */
@@ -76,28 +76,20 @@ export type RenderBatch = Message<"ringwall.v1.RenderBatch"> & {
   refused: RefusedWorkload[];
 
   /**
-   * Partitions in which nothing changed. Set only on the subject `rendered.unchanged`, where a
-   * batch carries no other changes.
-   *
-   * @generated from field: repeated ringwall.v1.UnchangedPartitions unchanged = 8;
-   */
-  unchanged: UnchangedPartitions[];
-
-  /**
-   * Bit N is set if the render from `inputs` changed partition N. This is only a hint, by which a
-   * gateway knows when it has read a whole change. 0 if unknown.
-   *
-   * @generated from field: fixed64 changed_partitions = 9;
-   */
-  changedPartitions: bigint;
-
-  /**
    * Guests that get a new version even if their body stays, because a commit has changed a wide set
    * that it names.
    *
    * @generated from field: repeated string renewed = 10;
    */
   renewed: string[];
+
+  /**
+   * Workloads that are left out until the registry has recorded that they are enforced. Each keeps its
+   * version, and waits until a later batch lists it in another field.
+   *
+   * @generated from field: repeated string waiting = 11;
+   */
+  waiting: string[];
 };
 
 /**
@@ -106,42 +98,6 @@ export type RenderBatch = Message<"ringwall.v1.RenderBatch"> & {
  */
 export const RenderBatchSchema: GenMessage<RenderBatch> = /*@__PURE__*/
   messageDesc(file_ringwall_v1_rendering, 0);
-
-/**
- * Partitions for which rendering newer inputs gives the same bodies as their last batch. The wide sets
- * that those bodies name may differ.
- *
- * @generated from message ringwall.v1.UnchangedPartitions
- */
-export type UnchangedPartitions = Message<"ringwall.v1.UnchangedPartitions"> & {
-  /**
-   * Inputs of that last batch.
-   *
-   * @generated from field: ringwall.v1.Inputs batch = 1;
-   */
-  batch?: Inputs | undefined;
-
-  /**
-   * The newer inputs.
-   *
-   * @generated from field: ringwall.v1.Inputs inputs = 2;
-   */
-  inputs?: Inputs | undefined;
-
-  /**
-   * Partition numbers.
-   *
-   * @generated from field: repeated uint32 partitions = 3;
-   */
-  partitions: number[];
-};
-
-/**
- * Describes the message ringwall.v1.UnchangedPartitions.
- * Use `create(UnchangedPartitionsSchema)` to create a new message.
- */
-export const UnchangedPartitionsSchema: GenMessage<UnchangedPartitions> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_rendering, 1);
 
 /**
  * Workloads that share one body.
@@ -169,7 +125,7 @@ export type BodyAssignment = Message<"ringwall.v1.BodyAssignment"> & {
  * Use `create(BodyAssignmentSchema)` to create a new message.
  */
 export const BodyAssignmentSchema: GenMessage<BodyAssignment> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_rendering, 2);
+  messageDesc(file_ringwall_v1_rendering, 1);
 
 /**
  * A workload that could not be rendered.
@@ -197,7 +153,7 @@ export type RefusedWorkload = Message<"ringwall.v1.RefusedWorkload"> & {
  * Use `create(RefusedWorkloadSchema)` to create a new message.
  */
 export const RefusedWorkloadSchema: GenMessage<RefusedWorkload> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_rendering, 3);
+  messageDesc(file_ringwall_v1_rendering, 2);
 
 /**
  * A record of the VERSIONS stream.
@@ -220,7 +176,7 @@ export type VersionRecord = Message<"ringwall.v1.VersionRecord"> & {
     case: "batch";
   } | {
     /**
-     * Begins a new epoch of the partition.
+     * Begins a new epoch.
      *
      * @generated from field: ringwall.v1.EpochBegin epoch_begin = 2;
      */
@@ -234,16 +190,16 @@ export type VersionRecord = Message<"ringwall.v1.VersionRecord"> & {
  * Use `create(VersionRecordSchema)` to create a new message.
  */
 export const VersionRecordSchema: GenMessage<VersionRecord> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_rendering, 4);
+  messageDesc(file_ringwall_v1_rendering, 3);
 
 /**
- * The version changes that one accepted RenderBatch caused in a partition.
+ * The version changes that one accepted RenderBatch caused.
  *
  * @generated from message ringwall.v1.VersionBatch
  */
 export type VersionBatch = Message<"ringwall.v1.VersionBatch"> & {
   /**
-   * Epoch of the partition.
+   * Epoch of the log.
    *
    * @generated from field: uint64 epoch = 1;
    */
@@ -285,7 +241,7 @@ export type VersionBatch = Message<"ringwall.v1.VersionBatch"> & {
   refused: RefusedWorkload[];
 
   /**
-   * Workloads whose refusal is cleared without a version change.
+   * Workloads that are no longer refused or waiting, and keep their version.
    *
    * @generated from field: repeated string accepted = 7;
    */
@@ -307,11 +263,11 @@ export type VersionBatch = Message<"ringwall.v1.VersionBatch"> & {
   more: boolean;
 
   /**
-   * Copied from the RenderBatch.
+   * Workloads that begin to wait: `inputs` and later ones are not rendered for them yet.
    *
-   * @generated from field: fixed64 changed_partitions = 10;
+   * @generated from field: repeated string waiting = 11;
    */
-  changedPartitions: bigint;
+  waiting: string[];
 };
 
 /**
@@ -319,7 +275,7 @@ export type VersionBatch = Message<"ringwall.v1.VersionBatch"> & {
  * Use `create(VersionBatchSchema)` to create a new message.
  */
 export const VersionBatchSchema: GenMessage<VersionBatch> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_rendering, 5);
+  messageDesc(file_ringwall_v1_rendering, 4);
 
 /**
  * A position in a stream.
@@ -347,7 +303,7 @@ export type LogPosition = Message<"ringwall.v1.LogPosition"> & {
  * Use `create(LogPositionSchema)` to create a new message.
  */
 export const LogPositionSchema: GenMessage<LogPosition> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_rendering, 6);
+  messageDesc(file_ringwall_v1_rendering, 5);
 
 /**
  * Workloads that went from one body to another.
@@ -382,7 +338,7 @@ export type VersionStep = Message<"ringwall.v1.VersionStep"> & {
  * Use `create(VersionStepSchema)` to create a new message.
  */
 export const VersionStepSchema: GenMessage<VersionStep> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_rendering, 7);
+  messageDesc(file_ringwall_v1_rendering, 6);
 
 /**
  * One workload's version change.
@@ -417,7 +373,7 @@ export type WorkloadAdvance = Message<"ringwall.v1.WorkloadAdvance"> & {
  * Use `create(WorkloadAdvanceSchema)` to create a new message.
  */
 export const WorkloadAdvanceSchema: GenMessage<WorkloadAdvance> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_rendering, 8);
+  messageDesc(file_ringwall_v1_rendering, 7);
 
 /**
  * A removed workload.
@@ -445,10 +401,10 @@ export type Tombstone = Message<"ringwall.v1.Tombstone"> & {
  * Use `create(TombstoneSchema)` to create a new message.
  */
 export const TombstoneSchema: GenMessage<Tombstone> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_rendering, 9);
+  messageDesc(file_ringwall_v1_rendering, 8);
 
 /**
- * Starts a new epoch of a partition because its version log was lost or rolled back.
+ * Starts the version log, or starts it again after it was lost or rolled back.
  *
  * @generated from message ringwall.v1.EpochBegin
  */
@@ -494,7 +450,7 @@ export type EpochBegin = Message<"ringwall.v1.EpochBegin"> & {
  * Use `create(EpochBeginSchema)` to create a new message.
  */
 export const EpochBeginSchema: GenMessage<EpochBegin> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_rendering, 10);
+  messageDesc(file_ringwall_v1_rendering, 9);
 
 /**
  * The current policy version of one workload.
@@ -503,15 +459,15 @@ export const EpochBeginSchema: GenMessage<EpochBegin> = /*@__PURE__*/
  */
 export type Head = Message<"ringwall.v1.Head"> & {
   /**
-   * Workload id, or "*" for the partition's floor: the highest version of the removed workloads
-   * that are no longer listed. A workload without a head starts above the floor.
+   * Workload id, or "*" for the floor: the highest version of the removed workloads that are no
+   * longer listed. A workload without a head starts above the floor.
    *
    * @generated from field: string workload = 1;
    */
   workload: string;
 
   /**
-   * Policy version.
+   * Policy version; 0 for a workload that has only been refused or waiting.
    *
    * @generated from field: uint64 version = 2;
    */
@@ -530,6 +486,20 @@ export type Head = Message<"ringwall.v1.Head"> & {
    * @generated from field: uint64 removed_unix_ms = 4;
    */
   removedUnixMs: bigint;
+
+  /**
+   * Why the workload's newest policy was refused; empty if it was not.
+   *
+   * @generated from field: string refusal = 5;
+   */
+  refusal: string;
+
+  /**
+   * True if the head may be older than the inputs that it is listed with.
+   *
+   * @generated from field: bool is_waiting = 6;
+   */
+  isWaiting: boolean;
 };
 
 /**
@@ -537,17 +507,16 @@ export type Head = Message<"ringwall.v1.Head"> & {
  * Use `create(HeadSchema)` to create a new message.
  */
 export const HeadSchema: GenMessage<Head> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_rendering, 11);
+  messageDesc(file_ringwall_v1_rendering, 10);
 
 /**
- * The heads and version counters of one partition at one point in VERSIONS. Split into parts of at
- * most 512 KiB.
+ * The heads and version counters at one point in VERSIONS. Split into parts of at most 512 KiB.
  *
  * @generated from message ringwall.v1.VersionCheckpoint
  */
 export type VersionCheckpoint = Message<"ringwall.v1.VersionCheckpoint"> & {
   /**
-   * Epoch of the partition.
+   * Epoch of the log.
    *
    * @generated from field: uint64 epoch = 1;
    */
@@ -622,7 +591,7 @@ export type VersionCheckpoint = Message<"ringwall.v1.VersionCheckpoint"> & {
  * Use `create(VersionCheckpointSchema)` to create a new message.
  */
 export const VersionCheckpointSchema: GenMessage<VersionCheckpoint> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_rendering, 12);
+  messageDesc(file_ringwall_v1_rendering, 11);
 
 /**
  * Asks any service that has these CONTENT objects to store them again.
@@ -638,8 +607,8 @@ export type ContentWant = Message<"ringwall.v1.ContentWant"> & {
   digests: Uint8Array[];
 
   /**
-   * If not 0, also asks the renderers to report which partitions this revision of REGISTRY has left
-   * unchanged. Unasked, they report that only for a commit.
+   * If not 0, also asks the renderers for a batch from this revision of REGISTRY or a later one.
+   * Unasked, they skip the records that cannot change a policy.
    *
    * @generated from field: uint64 registry_revision = 2;
    */
@@ -651,28 +620,7 @@ export type ContentWant = Message<"ringwall.v1.ContentWant"> & {
  * Use `create(ContentWantSchema)` to create a new message.
  */
 export const ContentWantSchema: GenMessage<ContentWant> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_rendering, 13);
-
-/**
- * Asks the renderer for a full batch of a partition.
- *
- * @generated from message ringwall.v1.FullBatchWant
- */
-export type FullBatchWant = Message<"ringwall.v1.FullBatchWant"> & {
-  /**
-   * Partition number.
-   *
-   * @generated from field: uint32 partition = 1;
-   */
-  partition: number;
-};
-
-/**
- * Describes the message ringwall.v1.FullBatchWant.
- * Use `create(FullBatchWantSchema)` to create a new message.
- */
-export const FullBatchWantSchema: GenMessage<FullBatchWant> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_rendering, 14);
+  messageDesc(file_ringwall_v1_rendering, 12);
 
 /**
  * Asks the version-keepers whether the control plane is held (paused because a store was lost or
@@ -691,7 +639,7 @@ export type HeldRequest = Message<"ringwall.v1.HeldRequest"> & {
   read?: Inputs | undefined;
 
   /**
-   * Inputs of a partition's last batch in RENDERED, if the caller continues from that batch.
+   * Inputs of the last batch in RENDERED, if the caller continues from that batch.
    *
    * @generated from field: ringwall.v1.Inputs rendered = 2;
    */
@@ -703,7 +651,7 @@ export type HeldRequest = Message<"ringwall.v1.HeldRequest"> & {
  * Use `create(HeldRequestSchema)` to create a new message.
  */
 export const HeldRequestSchema: GenMessage<HeldRequest> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_rendering, 15);
+  messageDesc(file_ringwall_v1_rendering, 13);
 
 /**
  * Response to HeldRequest.
@@ -724,12 +672,12 @@ export type HeldResponse = Message<"ringwall.v1.HeldResponse"> & {
  * Use `create(HeldResponseSchema)` to create a new message.
  */
 export const HeldResponseSchema: GenMessage<HeldResponse> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_rendering, 16);
+  messageDesc(file_ringwall_v1_rendering, 14);
 
 /**
- * Tells the partition's version-keeper that the version an agent reports (its claim) contradicts
+ * Tells the writing version-keeper that the version an agent reports (its claim) contradicts
  * VERSIONS. The claim is above the head, or has the head's version with a different digest,
- * although its inputs are not newer than the partition's.
+ * although its inputs are not newer than the log's.
  *
  * @generated from message ringwall.v1.ClaimRequest
  */
@@ -775,7 +723,7 @@ export type ClaimRequest = Message<"ringwall.v1.ClaimRequest"> & {
  * Use `create(ClaimRequestSchema)` to create a new message.
  */
 export const ClaimRequestSchema: GenMessage<ClaimRequest> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_rendering, 17);
+  messageDesc(file_ringwall_v1_rendering, 15);
 
 /**
  * Response to ClaimRequest.
@@ -798,7 +746,7 @@ export type ClaimResponse = Message<"ringwall.v1.ClaimResponse"> & {
   head?: Head | undefined;
 
   /**
-   * Epoch of the partition.
+   * Epoch of the log.
    *
    * @generated from field: uint64 epoch = 3;
    */
@@ -817,5 +765,5 @@ export type ClaimResponse = Message<"ringwall.v1.ClaimResponse"> & {
  * Use `create(ClaimResponseSchema)` to create a new message.
  */
 export const ClaimResponseSchema: GenMessage<ClaimResponse> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_rendering, 18);
+  messageDesc(file_ringwall_v1_rendering, 16);
 

@@ -956,7 +956,7 @@ export type Down = Message<"ringwall.v1.Down"> & {
   seq: bigint;
 
   /**
-   * Epoch of the workload's partition.
+   * Epoch of the version log.
    *
    * @generated from field: uint64 epoch = 4;
    */
@@ -1759,7 +1759,7 @@ export type GuestHead = Message<"ringwall.v1.GuestHead"> & {
   workload: string;
 
   /**
-   * Epoch of the guest's partition.
+   * Epoch of the version log.
    *
    * @generated from field: uint64 epoch = 2;
    */

@@ -58,7 +58,7 @@ export type WorkloadStatus = Message<"ringwall.v1.WorkloadStatus"> & {
   detail: string;
 
   /**
-   * Epoch of the workload's partition.
+   * Epoch of the version log.
    *
    * @generated from field: uint64 epoch = 4;
    */
@@ -642,7 +642,7 @@ export type GetPolicyResponse = Message<"ringwall.v1.GetPolicyResponse"> & {
   policy?: WorkloadPolicy | undefined;
 
   /**
-   * Epoch of the workload's partition.
+   * Epoch of the version log.
    *
    * @generated from field: uint64 epoch = 3;
    */
@@ -763,7 +763,7 @@ export const ListHistoryResponseSchema: GenMessage<ListHistoryResponse> = /*@__P
  */
 export type HistoryEntry = Message<"ringwall.v1.HistoryEntry"> & {
   /**
-   * Epoch of the workload's partition.
+   * Epoch of the version log.
    *
    * @generated from field: uint64 epoch = 1;
    */
@@ -890,7 +890,7 @@ export type ConvergenceResponse = Message<"ringwall.v1.ConvergenceResponse"> & {
   error?: ApiError | undefined;
 
   /**
-   * Every partition's inputs have reached the commit.
+   * Every workload's policy is rendered from the commit.
    *
    * @generated from field: bool rendered = 2;
    */

@@ -1,18 +1,21 @@
+import type { Task } from "@ringwall/actor";
 import {
-  PartitionLog,
-  type PartitionSnapshot,
+  type HeadEntry,
+  type LogSnapshot,
   type RecordPosition,
   type VersionChange,
+  VersionLog,
 } from "@ringwall/streams";
-import type { Inputs, VersionRecord } from "@ringwall/wire";
+import type { Inputs, VersionBatch, VersionRecord } from "@ringwall/wire";
 import { HistoryIndex } from "./history-index.ts";
 
 /**
- * A VERSIONS partition plus the keeper's extra state: a history index, and whether its inputs have
+ * The state of VERSIONS plus the keeper's own: a history index, and whether the log's inputs have
  * been verified against CONFIG and REGISTRY.
  */
-export class KeeperPartition extends PartitionLog {
-  readonly history = new HistoryIndex((workload) => this.heads.has(workload));
+export class KeeperLog extends VersionLog {
+  /** Before the first epoch, the heads are yet to be adopted. */
+  readonly history = new HistoryIndex((workload) => this.epoch === 0n || this.heads.has(workload));
   #isConfirmed = false;
   #remembered: Inputs | undefined;
   #records = 0;
@@ -68,9 +71,24 @@ export class KeeperPartition extends PartitionLog {
     super.reset();
   }
 
-  override restore(snapshot: PartitionSnapshot): void {
+  override *restore(snapshot: LogSnapshot): Task<void> {
     this.#isConfirmed = false;
-    super.restore(snapshot);
+    yield* super.restore(snapshot);
+  }
+
+  override adopt(
+    entries: readonly HeadEntry[],
+    inputs: Inputs | undefined,
+    at: RecordPosition,
+  ): string[] {
+    const forgotten = super.adopt(entries, inputs, at);
+    this.history.keepOnly(this.heads);
+    return forgotten;
+  }
+
+  /** Adds a batch of a former partition to the history. */
+  indexFormer(batch: VersionBatch, sequence: number): void {
+    if (this.epoch === 0n || batch.epoch < this.epoch) this.history.addBatch(batch, sequence);
   }
 
   /** Applies a record. Records already covered by a checkpoint only update the history index. */

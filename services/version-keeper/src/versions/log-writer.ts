@@ -1,4 +1,4 @@
-import { create, toBinary } from "@bufbuild/protobuf";
+import { create } from "@bufbuild/protobuf";
 import {
   childTrace,
   EffectFailed,
@@ -8,7 +8,6 @@ import {
   waitForSignal,
 } from "@ringwall/actor";
 import { Operations } from "@ringwall/bus";
-import { WIDE_SETS_ID } from "@ringwall/rendered";
 import {
   type Advances,
   BatchAssembler,
@@ -17,13 +16,10 @@ import {
   type CompleteBatch,
   encodeVersionRecord,
   isBelow,
-  partitionOf,
   readBatch,
 } from "@ringwall/streams";
 import {
-  FullBatchWantSchema,
   type Inputs,
-  isWorkloadId,
   type LogPosition,
   LogPositionSchema,
   toHex,
@@ -33,24 +29,23 @@ import type { KeeperLogs } from "../context.ts";
 import { highestOf } from "../highest.ts";
 import { advancesOf } from "./advance.ts";
 import { FencedAppender } from "./fenced-appender.ts";
-import type { KeeperPartition } from "./keeper-partition.ts";
+import type { KeeperLog } from "./keeper-log.ts";
 import {
   type CoveredPosition,
   catchUpVersions,
   epochReason,
   findCheckpointMismatch,
-  isNewInstallation,
+  isFirstEpoch,
   renderedStart,
-  versionSignal,
-} from "./open-partition.ts";
+  VERSION_SIGNAL,
+} from "./open-log.ts";
 import { RenderedQueue } from "./rendered-queue.ts";
-import type { RenderedReader } from "./rendered-reader.ts";
 import { replyToClaims, VersionConflicts } from "./version-conflicts.ts";
 
-/** Mean delay before reopening the partition after a failure. */
+/** Mean delay before reopening the log after a failure. */
 const REOPEN_MS = 500;
 
-/** Mean delay before reopening the partition after a lost fence. */
+/** Mean delay before reopening the log after a lost fence. */
 const FENCE_LOST_MS = 20;
 
 /** Minimum interval between epochs triggered by agents' claims. */
@@ -59,26 +54,19 @@ const CONFLICT_EPOCH_MS = 60_000;
 /** Cap on the backoff between full batch requests, as a multiple of `wantFullMs`. */
 const MAX_BACKOFF_FACTOR = 16;
 
-/** How an owner interacts with the rest of its instance. */
-interface OwnerHost {
-  readonly rendered: RenderedReader;
-  /** Called after each record that the owner appends. */
-  readonly stored: () => void;
-  /** Counts the partitions of a bit mask that this instance serves. */
-  readonly countServed: (partitions: bigint) => number;
-}
+const SIGNAL = "writer";
 
 /**
- * The single writer of a partition's log in VERSIONS while this instance owns it.
+ * The single writer of VERSIONS, while this instance has that job.
  *
  * Between `start` and `stop`, one task alternates between two states:
- * - It opens the partition: it catches up with the log, checks it against the newest checkpoint,
+ * - It opens the log: it catches up with it, checks it against the newest checkpoint,
  *   begins an epoch if the log needs one, and finds its position in RENDERED.
  * - It serves: it assembles the records of `#queue` into render batches (`#parts`), and turns each
  *   accepted batch into new versions. Between records it settles `#conflicts`, the claims for
  *   agents whose versions contradict the log.
  *
- * The task opens the partition again if it loses the fence or its place in RENDERED, if a read or
+ * The task opens the log again if it loses the fence or its place in RENDERED, if a read or
  * append fails, or if the log becomes suspect.
  *
  * A batch is ignored if it is unreadable, has older inputs than the log, or cites a commit that
@@ -86,15 +74,14 @@ interface OwnerHost {
  * `#needsFull`. It ignores all deltas, and asks the renderers for a full batch with a backoff,
  * until it accepts one. A new epoch starts with a full batch too.
  *
- * One append is in flight at a time, through `#end`. Two instances may both believe that they own
- * the partition, so correctness depends only on the fence. A new epoch is higher than the log's and
+ * One append is in flight at a time, through `#end`. Two instances may both believe that they are
+ * the writer, so correctness depends only on the fence. A new epoch is higher than the log's and
  * the checkpoint's, and claims can cause at most one in `CONFLICT_EPOCH_MS`.
  */
-export class PartitionOwner {
+export class LogWriter {
   readonly #context: KeeperLogs;
-  readonly #partition: number;
-  readonly #log: KeeperPartition;
-  readonly #host: OwnerHost;
+  readonly #log: KeeperLog;
+  readonly #stored: () => void;
   readonly #queue: RenderedQueue;
   readonly #conflicts = new VersionConflicts();
   /** Receives claims for agents whose versions contradict the log. */
@@ -110,18 +97,16 @@ export class PartitionOwner {
   /** The checkpoint most recently verified against the log. */
   #checked: CoveredPosition | undefined;
 
-  constructor(context: KeeperLogs, partition: number, host: OwnerHost) {
+  /** `stored` is called after each record that it appends. */
+  constructor(context: KeeperLogs, stored: () => void) {
     this.#context = context;
-    this.#partition = partition;
-    this.#log = context.versions.partition(partition);
-    this.#host = host;
+    this.#log = context.versions;
+    this.#stored = stored;
     const { names, tasks, outbox } = context;
-    this.#queue = new RenderedQueue(host.rendered, names.rendered(partition), () => this.wake());
-    this.#end = new FencedAppender(context, names.version(partition), (reason) =>
-      this.#log.markSuspect(reason),
-    );
+    this.#queue = new RenderedQueue(context, () => this.wake());
+    this.#end = new FencedAppender(context, (reason) => this.#log.markSuspect(reason));
     const unreadable = () => outbox.count("ringwall_claims_malformed_total");
-    this.#claims = new Operations({ names, context: tasks, partition, unreadable });
+    this.#claims = new Operations({ names, context: tasks, unreadable });
     // The reply is sent once the conflict is resolved.
     this.#claims.addDirect("version.claim", (request, reply) => {
       this.#conflicts.add(request, reply);
@@ -134,7 +119,7 @@ export class PartitionOwner {
     return this.#task !== undefined;
   }
 
-  /** Starts serving the partition. Idempotent. */
+  /** Starts writing. Idempotent. */
   start(): void {
     if (this.#task === undefined) {
       this.#claims.open();
@@ -142,14 +127,14 @@ export class PartitionOwner {
     }
   }
 
-  /** Stops serving the partition. An append in flight succeeds or fails by its fence. */
+  /** Stops writing. An append in flight succeeds or fails by its fence. */
   stop(): void {
     if (this.#task !== undefined) {
       this.#context.tasks.drop(this.#task);
       this.#task = undefined;
       this.#claims.close();
       this.#queue.close();
-      this.#conflicts.refuse("unavailable", "the partition is moving to another version-keeper");
+      this.#conflicts.refuse("unavailable", "another version-keeper is taking over");
     }
   }
 
@@ -158,9 +143,9 @@ export class PartitionOwner {
     this.#end.requireVerification();
   }
 
-  /** Wakes the owner's task after something about the partition has changed. */
+  /** Wakes the task after something about the log has changed. */
   wake(): void {
-    this.#context.tasks.signal(`owner:${this.#partition}`);
+    this.#context.tasks.signal(SIGNAL);
   }
 
   *#run(): Task<void> {
@@ -173,10 +158,9 @@ export class PartitionOwner {
         const reason = error.code === "fence-lost" ? "fence-lost" : "effect-failed";
         this.#context.outbox.count("ringwall_keeper_reopens_total", { reason });
         const level = error.code === "fence-lost" ? "debug" : "warn";
-        this.#context.outbox.log(level, error.message, { partition: this.#partition });
+        this.#context.outbox.log(level, error.message);
         this.#queue.close();
-        // Jitter prevents a livelock between two instances that both believe they own the
-        // partition.
+        // Jitter prevents a livelock between two instances that both believe they are the writer.
         const waitMs = error.code === "fence-lost" ? FENCE_LOST_MS : REOPEN_MS;
         yield* pause(waitMs * (0.5 + this.#context.moment().random()));
       }
@@ -186,7 +170,7 @@ export class PartitionOwner {
   *#open(): Task<void> {
     const context = this.#context;
     this.#end.skipVerification();
-    const end = yield* catchUpVersions(context, this.#partition, this.#log);
+    const end = yield* catchUpVersions(context, this.#log);
     this.#end.setTail(end);
     yield* this.#checkCheckpoint();
     const reason = epochReason(this.#log, end);
@@ -199,7 +183,7 @@ export class PartitionOwner {
 
   /** Resumes reading RENDERED at the position recorded in the log. */
   *#readRendered(): Task<void> {
-    const start = yield* renderedStart(this.#context, this.#partition, this.#log);
+    const start = yield* renderedStart(this.#context, this.#log);
     this.#renderedCreated = start.createdUnixNs;
     this.#parts = new BatchAssembler();
     this.#setNeedsFull(start.needsFull);
@@ -210,15 +194,13 @@ export class PartitionOwner {
    * Returns the newest complete checkpoint. Its object identity is stable until it is superseded.
    */
   #newest(): CoveredPosition | undefined {
-    return this.#context.checkpoints.ofPartition(this.#partition)[0];
+    return this.#context.checkpoints.complete()[0];
   }
 
   /** Marks the log as suspect if its newest checkpoint was taken from a different log. */
   *#checkCheckpoint(): Task<void> {
     const checkpoint = this.#newest();
-    const reason = yield* findCheckpointMismatch(this.#context, this.#partition, this.#log, () =>
-      this.#newest(),
-    );
+    const reason = yield* findCheckpointMismatch(this.#context, this.#log, () => this.#newest());
     this.#checked = checkpoint;
     if (reason !== undefined) this.#log.markSuspect(reason);
   }
@@ -239,7 +221,7 @@ export class PartitionOwner {
       const nowMs = moment().monotonicMs;
       if (this.#needsFull && nowMs >= this.#nextRequestMs) this.#requestFullBatch(nowMs);
       const sleepMs = this.#needsFull ? Math.max(1, this.#nextRequestMs - nowMs) : undefined;
-      yield* waitForSignal(`owner:${this.#partition}`, sleepMs);
+      yield* waitForSignal(SIGNAL, sleepMs);
     }
   }
 
@@ -274,18 +256,11 @@ export class PartitionOwner {
 
   *#accept(batch: CompleteBatch, sinceUnixMs: number): Task<void> {
     const { moment } = this.#context;
-    const belongs = (workload: string) =>
-      this.#log.heads.has(workload) ||
-      ((isWorkloadId(workload) || workload === WIDE_SETS_ID) &&
-        partitionOf(workload) === this.#partition);
-    const advances = yield* advancesOf(batch, this.#log, belongs);
-    if (advances.strangers > 0) {
-      const fields = { partition: this.#partition, strangers: advances.strangers };
-      this.#context.outbox.log(
-        "error",
-        "a batch of rendered policies lists workloads that are invalid or in another partition",
-        fields,
-      );
+    const advances = yield* advancesOf(batch, this.#log);
+    const { strangers } = advances;
+    if (strangers > 0) {
+      const message = "a batch of rendered policies lists invalid workloads";
+      this.#context.outbox.log("error", message, { strangers });
     }
     const trace = batch.trace === undefined ? undefined : childTrace(batch.trace, moment().random);
     const rendered = create(LogPositionSchema, {
@@ -298,7 +273,6 @@ export class PartitionOwner {
     if (trace !== undefined && batch.trace !== undefined) {
       const work = { trace, parent: batch.trace, sinceUnixMs };
       this.#context.tasks.span("version", work, {
-        "ringwall.partition": this.#partition,
         "ringwall.commit": toHex(batch.inputs.commitId),
         "ringwall.advances": length,
       });
@@ -315,24 +289,17 @@ export class PartitionOwner {
     const { epoch, rendered: before } = this.#log;
     const timeUnixMs = this.#context.moment().wallMs;
     const records = buildBatchRecords({ epoch, inputs, before, rendered, timeUnixMs }, advances);
-    // An owner with a backlog is out of step with the other partitions, so it does not wait for them.
-    const isInStep = this.#queue.isEmpty && records.length === 1;
-    const groupSize = isInStep ? this.#host.countServed(advances.changedPartitions ?? 0n) : 1;
-    for (const record of records) yield* this.#store(record, trace, groupSize);
+    for (const record of records) yield* this.#store(record, trace);
   }
 
-  *#store(record: VersionRecord, trace?: string, groupSize = 1): Task<void> {
+  *#store(record: VersionRecord, trace?: string): Task<void> {
     const headers = { "Rw-Type": "VersionRecord" };
-    const sequence = yield* this.#end.store({
-      payload: encodeVersionRecord(record),
-      headers,
-      trace,
-      groupSize,
-    });
+    const payload = encodeVersionRecord(record);
+    const sequence = yield* this.#end.store({ payload, headers, trace });
     const timeUnixMs = this.#context.moment().wallMs;
     this.#log.fold(record.record, { sequence, timeUnixMs });
-    this.#context.tasks.signal(versionSignal(this.#partition));
-    this.#host.stored();
+    this.#context.tasks.signal(VERSION_SIGNAL);
+    this.#stored();
   }
 
   /**
@@ -342,15 +309,18 @@ export class PartitionOwner {
   *#beginEpoch(reason: string, above: bigint): Task<void> {
     const { wallMs } = this.#context.moment();
     const now = BigInt(Math.trunc(wallMs));
-    const epoch = highestOf([now, this.#log.epoch + 1n, above + 1n]);
-    const isSetup = this.#log.epoch === 0n && above === 0n && isNewInstallation(this.#context);
+    const former = [...(this.#context.reader.former?.logs.values() ?? [])];
+    const earlier = [this.#log.epoch, above, ...former.map(({ epoch }) => epoch)];
+    const epoch = highestOf([now, highestOf(earlier) + 1n]);
+    const mayBeFirst = former.length > 0 || (this.#log.epoch === 0n && above === 0n);
+    const isSetup = mayBeFirst && isFirstEpoch(this.#context);
     const heads = this.#log.headsToStore();
     for (const record of buildEpochRecords(epoch, reason, heads, this.#log.inputs)) {
       yield* this.#store(record);
     }
     // The alert RingwallEpochBegun reads this counter as a sign of lost data.
     if (!isSetup) this.#context.outbox.count("ringwall_epochs_begun_total");
-    const fields = { partition: this.#partition, epoch: String(epoch), reason };
+    const fields = { epoch: String(epoch), reason };
     this.#context.outbox.log(
       isSetup ? "debug" : "warn",
       "starting a new epoch of the policy version log",
@@ -373,11 +343,22 @@ export class PartitionOwner {
     }
     const { inputs, rendered } = this.#log;
     if (settled.moves.length > 0 && inputs !== undefined) {
-      const advances = { advances: settled.moves, tombstones: [], refused: [], accepted: [] };
+      // An advance clears a refusal in the log.
+      const refused = settled.moves.flatMap(({ workload }) => {
+        const reason = this.#log.refused.get(workload);
+        return reason === undefined ? [] : [{ workload, reason }];
+      });
+      const advances = {
+        advances: settled.moves,
+        refused,
+        tombstones: [],
+        waiting: [],
+        accepted: [],
+      };
       yield* this.#record(advances, inputs, rendered);
       for (const { workload, fromVersion, toVersion } of settled.moves) {
         context.outbox.count("ringwall_claims_overruled_total");
-        const fields = { workload, fromVersion, toVersion, partition: this.#partition };
+        const fields = { workload, fromVersion, toVersion };
         context.outbox.log(
           "error",
           "an agent's policy version conflicts with the stored one; giving the current policy a higher version",
@@ -398,9 +379,8 @@ export class PartitionOwner {
 
   #requestFullBatch(nowMs: number): void {
     const { names, options, outbox, moment } = this.#context;
-    const want = create(FullBatchWantSchema, { partition: this.#partition });
-    const payload = toBinary(FullBatchWantSchema, want);
-    outbox.add({ kind: "publish", subject: names.internal("batch.want"), payload });
+    const subject = names.internal("batch.want");
+    outbox.add({ kind: "publish", subject, payload: new Uint8Array() });
     this.#nextRequestMs = nowMs + this.#requestBackoffMs * (0.5 + moment().random());
     this.#requestBackoffMs = Math.min(
       this.#requestBackoffMs * 2,

@@ -5,14 +5,14 @@ import { type Inputs, InputsSchema, RenderBatchSchema, VersionRecordSchema } fro
 import { describe, expect, it } from "vitest";
 import type { KeeperContext } from "../context.ts";
 import { DEFAULT_OPTIONS } from "../options.ts";
-import { KeeperPartition } from "./keeper-partition.ts";
+import { KeeperLog } from "./keeper-log.ts";
 import {
   type CoveredPosition,
   catchUpVersions,
   epochReason,
   findCheckpointMismatch,
   renderedStart,
-} from "./open-partition.ts";
+} from "./open-log.ts";
 
 function contextOf(): KeeperContext {
   const env = { names: names(), instance: "one", environment: "prod" };
@@ -21,8 +21,8 @@ function contextOf(): KeeperContext {
 }
 
 /** A log that this instance has read up to sequence 9, of epoch 3. */
-function logOfEpoch3(): KeeperPartition {
-  const log = new KeeperPartition();
+function logOfEpoch3(): KeeperLog {
+  const log = new KeeperLog();
   const begin = create(VersionRecordSchema, {
     record: { case: "epochBegin", value: { epoch: 3n } },
   });
@@ -34,22 +34,22 @@ function logOfEpoch3(): KeeperPartition {
 function lastOf(epoch: bigint) {
   const batch = create(VersionRecordSchema, { record: { case: "batch", value: { epoch } } });
   const payload = toBinary(VersionRecordSchema, batch);
-  const record = { subject: "rw.version.0", sequence: 7, payload, headers: {}, timeUnixMs: 0 };
+  const record = { subject: "rw.version.log", sequence: 7, payload, headers: {}, timeUnixMs: 0 };
   return { kind: "read", tag: "", record } as const;
 }
 
 const LAST = lastOf(8n);
 
-describe("a partition whose log was rolled back to a copy with a different epoch", () => {
+describe("a log that was rolled back to a copy with a different epoch", () => {
   it("waits for its reader instead of starting an epoch below the stored one", () => {
-    const task = catchUpVersions(contextOf(), 0, logOfEpoch3());
+    const task = catchUpVersions(contextOf(), logOfEpoch3());
     task.next();
     expect(task.next(LAST)).toMatchObject({ done: false, value: { kind: "signal" } });
   });
 
   it("re-reads the end of the log when it finds a stray record of an old epoch there", () => {
     const log = logOfEpoch3();
-    const task = catchUpVersions(contextOf(), 0, log);
+    const task = catchUpVersions(contextOf(), log);
     task.next();
     expect(task.next(lastOf(2n))).toMatchObject({ done: false, value: { kind: "signal" } });
     log.replaced("the log went back");
@@ -58,7 +58,7 @@ describe("a partition whose log was rolled back to a copy with a different epoch
 
   it("starts a higher epoch when the start of the stored one cannot be found", () => {
     const log = logOfEpoch3();
-    const task = catchUpVersions(contextOf(), 0, log);
+    const task = catchUpVersions(contextOf(), log);
     task.next();
     task.next(LAST);
     const end = task.next("elapsed");
@@ -73,7 +73,7 @@ function inputsOf(registryRevision: bigint): Inputs {
 }
 
 /** A log whose last batch has registry revision 67 and came from RENDERED sequence 185. */
-function logAt185(): KeeperPartition {
+function logAt185(): KeeperLog {
   const log = logOfEpoch3();
   const rendered = { streamCreatedUnixNs: 1n, sequence: 185n };
   const batch = create(VersionRecordSchema, {
@@ -86,7 +86,7 @@ function logAt185(): KeeperPartition {
 /** A read result for the RENDERED record at `sequence`. */
 function renderedAt(sequence: number, inputs: Inputs) {
   const payload = toBinary(RenderBatchSchema, create(RenderBatchSchema, { inputs, count: 1 }));
-  const record = { subject: names().rendered(0), sequence, payload, headers: {}, timeUnixMs: 0 };
+  const record = { subject: names().rendered, sequence, payload, headers: {}, timeUnixMs: 0 };
   return { kind: "read", tag: "", record } as const;
 }
 
@@ -98,9 +98,9 @@ const RENDERED_STATE = {
   lastSequence: 187,
 } as const;
 
-describe("a partition that resumes reading RENDERED", () => {
+describe("a writer that resumes reading RENDERED", () => {
   it("requests a full batch if its position holds a different batch than it consumed", () => {
-    const task = renderedStart(contextOf(), 0, logAt185());
+    const task = renderedStart(contextOf(), logAt185());
     task.next();
     task.next(RENDERED_STATE);
     task.next(renderedAt(185, inputsOf(70n)));
@@ -111,7 +111,7 @@ describe("a partition that resumes reading RENDERED", () => {
   });
 
   it("continues after its position if that holds the batch it consumed", () => {
-    const task = renderedStart(contextOf(), 0, logAt185());
+    const task = renderedStart(contextOf(), logAt185());
     task.next();
     task.next(RENDERED_STATE);
 
@@ -127,11 +127,11 @@ function versionAt10(epoch: bigint, inputs: Inputs) {
     record: { case: "batch", value: { epoch, inputs } },
   });
   const payload = toBinary(VersionRecordSchema, batch);
-  const record = { subject: names().version(0), sequence: 10, payload, headers: {}, timeUnixMs: 0 };
+  const record = { subject: names().versions, sequence: 10, payload, headers: {}, timeUnixMs: 0 };
   return { kind: "read", tag: "", record } as const;
 }
 
-describe("checking a partition's newest checkpoint against its log", () => {
+describe("checking the newest checkpoint against the log", () => {
   const covered: CoveredPosition = { epoch: 3n, coveredSequence: 10, inputs: inputsOf(67n) };
 
   it.each([
@@ -139,26 +139,26 @@ describe("checking a partition's newest checkpoint against its log", () => {
     ["other inputs", versionAt10(3n, inputsOf(66n))],
     ["another epoch", versionAt10(2n, inputsOf(67n))],
   ])("starts an epoch when the log has %s at the covered sequence", (_what, answer) => {
-    const task = findCheckpointMismatch(contextOf(), 0, logAt185(), () => covered);
+    const task = findCheckpointMismatch(contextOf(), logAt185(), () => covered);
     task.next();
 
     expect(task.next(answer).value).toContain("up to sequence 10, which the log does not have");
   });
 
   it("passes when the log has the covered record, or a newer checkpoint arrived meanwhile", () => {
-    const fits = findCheckpointMismatch(contextOf(), 0, logAt185(), () => covered);
+    const fits = findCheckpointMismatch(contextOf(), logAt185(), () => covered);
     fits.next();
     expect(fits.next(versionAt10(3n, inputsOf(67n)))).toEqual({ done: true, value: undefined });
 
     const places = [covered, { ...covered, coveredSequence: 12 }];
-    const late = findCheckpointMismatch(contextOf(), 0, logAt185(), () => places.shift());
+    const late = findCheckpointMismatch(contextOf(), logAt185(), () => places.shift());
     late.next();
     expect(late.next({ kind: "read", tag: "", record: undefined }).value).toBeUndefined();
   });
 
   it("skips a checkpoint of an earlier epoch", () => {
     const former = { ...covered, epoch: 2n };
-    const task = findCheckpointMismatch(contextOf(), 0, logAt185(), () => former);
+    const task = findCheckpointMismatch(contextOf(), logAt185(), () => former);
     expect(task.next()).toEqual({ done: true, value: undefined });
   });
 });

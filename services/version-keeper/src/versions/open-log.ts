@@ -16,14 +16,12 @@ import {
 } from "@ringwall/streams";
 import type { Inputs } from "@ringwall/wire";
 import type { KeeperContext, KeeperLogs } from "../context.ts";
-import type { KeeperPartition } from "./keeper-partition.ts";
+import type { KeeperLog } from "./keeper-log.ts";
 
-/** Returns the name of the signal raised when a record of the partition has been read. */
-export function versionSignal(partition: number): string {
-  return `version:${partition}`;
-}
+/** Raised when a record of the log has been read. */
+export const VERSION_SIGNAL = "version";
 
-/** The last record of a partition's log, according to the stream leader. */
+/** The last record of the log, according to the stream leader. */
 export interface LogEnd {
   /** The record's sequence, or 0 if the log is empty. */
   readonly sequence: number;
@@ -36,21 +34,17 @@ export interface LogEnd {
 }
 
 /**
- * Waits until this instance has read all of the leader's records for the partition, and returns the
+ * Waits until this instance has read all of the leader's records, and returns the
  * log's end. Throws EffectFailed if the reader does not catch up in time.
  */
-export function* catchUpVersions(
-  context: KeeperContext,
-  partition: number,
-  log: KeeperPartition,
-): Task<LogEnd> {
+export function* catchUpVersions(context: KeeperContext, log: KeeperLog): Task<LogEnd> {
   const { names, options } = context;
-  const subject = names.version(partition);
+  const subject = names.versions;
   for (;;) {
     const { seen } = log;
     const end = endOf(yield* readLast("VERSIONS", subject));
     while (log.seen < end.sequence) {
-      if (!(yield* waitForSignal(versionSignal(partition), options.catchUpMs))) {
+      if (!(yield* waitForSignal(VERSION_SIGNAL, options.catchUpMs))) {
         const detail = `this instance has read ${subject} up to ${log.seen}, the leader has ${end.sequence}`;
         throw new EffectFailed("follow", "timeout", detail);
       }
@@ -58,7 +52,7 @@ export function* catchUpVersions(
     // A rolled-back log may have different records at the same sequences, and the last may be a
     // stray from any epoch. Give the reader time to detect that.
     if (seen <= end.sequence && end.epoch <= log.epoch) return end;
-    if (!(yield* waitForSignal(versionSignal(partition), options.catchUpMs))) return end;
+    if (!(yield* waitForSignal(VERSION_SIGNAL, options.catchUpMs))) return end;
   }
 }
 
@@ -73,18 +67,17 @@ function endOf(record: StoredRecord | undefined): LogEnd {
   };
 }
 
-/** The log position that a partition's newest checkpoint covers. */
+/** The log position that the newest checkpoint covers. */
 export type CoveredPosition = Pick<CompleteCheckpoint, "epoch" | "coveredSequence" | "inputs">;
 
 /**
- * Returns why the partition's newest checkpoint does not match the log, or undefined if it matches
+ * Returns why the newest checkpoint does not match the log, or undefined if it matches
  * or there is none. A keeper that had not yet noticed a rollback of the log may have written it,
  * and a reader that started from it would load heads that the log lacks. Throws EffectFailed.
  */
 export function* findCheckpointMismatch(
   context: KeeperContext,
-  partition: number,
-  log: KeeperPartition,
+  log: KeeperLog,
   newest: () => CoveredPosition | undefined,
 ): Task<string | undefined> {
   const checkpoint = newest();
@@ -95,7 +88,7 @@ export function* findCheckpointMismatch(
   // The newest checkpoint's last record is never trimmed. If the checkpoint was superseded during
   // the read, its record may have been.
   if (newest() !== checkpoint || checkpoint.epoch < log.epoch) return undefined;
-  return record?.subject === context.names.version(partition) && isEndOf(record, epoch, inputs)
+  return record?.subject === context.names.versions && isEndOf(record, epoch, inputs)
     ? undefined
     : `a checkpoint covers epoch ${epoch} up to sequence ${coveredSequence}, which the log does not have`;
 }
@@ -105,13 +98,13 @@ function isEndOf(record: StoredRecord, epoch: bigint, inputs: Inputs | undefined
   return value?.epoch === epoch && sameInputs(value.inputs, inputs);
 }
 
-/** Returns why the partition needs a new epoch, or undefined if the current one can continue. */
-export function epochReason(log: KeeperPartition, end: LogEnd): string | undefined {
+/** Returns why the log needs a new epoch, or undefined if the current one can continue. */
+export function epochReason(log: KeeperLog, end: LogEnd): string | undefined {
   if (log.suspicion !== undefined) return log.suspicion;
   if (log.epoch < end.epoch) {
     return `the start of epoch ${end.epoch} is missing from both the policy version log and its checkpoints`;
   }
-  if (log.epoch === 0n) return "no policy versions are stored for this group of workloads yet";
+  if (log.epoch === 0n) return "no policy versions are stored yet";
   if (log.isEpochOpen) return "the previous restart of the policy version log was interrupted";
   if (end.sequence !== log.lastSequence) {
     return `the policy version log ends at sequence ${end.sequence}, the last one known is ${log.lastSequence}`;
@@ -122,12 +115,14 @@ export function epochReason(log: KeeperPartition, end: LogEnd): string | undefin
 }
 
 /**
- * True if nothing shows that policy versions existed before. An empty partition is then new, not lost.
- * VERSIONS is created before the first commit, and only a loss makes an operator accept a state.
+ * True if nothing shows that policy versions were lost, although the log has no epoch. VERSIONS is
+ * created before the first commit, and only a loss makes an operator accept a state.
  */
-export function isNewInstallation({ config, versions }: KeeperLogs): boolean {
+export function isFirstEpoch({ config, reader }: KeeperLogs): boolean {
+  const former = [...(reader.former?.logs.values() ?? [])];
+  if (former.length > 0) return former.every((log) => !log.suspicion && log.unreadEpoch === 0n);
   const { commits, generation, firstCommitUnixMs = 0 } = config.log;
-  const { createdUnixNs = 0n, firstSequence = 0 } = versions.streamAtStart ?? {};
+  const { createdUnixNs = 0n, firstSequence = 0 } = reader.streamAtStart ?? {};
   const wasAccepted = commits[0]?.sequence !== 1 || commits[0].generation !== generation;
   const wasRecreated = Number(createdUnixNs / 1_000_000n) > firstCommitUnixMs;
   const wasPurged = firstSequence > 1;
@@ -144,18 +139,14 @@ interface RenderedStart {
 }
 
 /**
- * Finds where to resume reading RENDERED for the partition. The oldest batches are dropped first,
+ * Finds where to resume reading RENDERED. The oldest batches are dropped first,
  * so if the batch at the known position still exists, the next one does too. Its inputs must also
  * match: a stream that was rolled back and grew again has a different batch there, which would lead
  * to different heads.
  */
-export function* renderedStart(
-  context: KeeperContext,
-  partition: number,
-  log: KeeperPartition,
-): Task<RenderedStart> {
+export function* renderedStart(context: KeeperContext, log: KeeperLog): Task<RenderedStart> {
   const { createdUnixNs, lastSequence } = yield* streamState("RENDERED");
-  const subject = context.names.rendered(partition);
+  const subject = context.names.rendered;
   const known = Number(log.rendered?.sequence);
   if (log.rendered?.streamCreatedUnixNs === createdUnixNs && known <= lastSequence) {
     const there = yield* readAt("RENDERED", known);

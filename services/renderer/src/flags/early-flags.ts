@@ -8,15 +8,15 @@ import {
 } from "@ringwall/policy";
 import type { CommitPosition } from "@ringwall/streams";
 import type { RendererContext } from "../context.ts";
-import { FLAGS_PER_REQUEST, requestFlags } from "./enforced-flags.ts";
+import { FLAGS_PER_REQUEST, requestFlags } from "./request-flags.ts";
 
 /** The longest time for which a render waits for early flags. */
 const MAX_WAIT_MS = 100;
 
 /**
  * Requests the `enforced` flags of new workloads before they are rendered. A flag that arrives after
- * the render takes a second one, which would interrupt a rest. Nothing depends on these requests: a
- * partition's writer requests every flag that is still missing.
+ * the render takes a second one, which would interrupt a rest. Nothing depends on these requests:
+ * `FlagSender` requests every flag that is still missing.
  */
 export class EarlyFlags {
   readonly #context: RendererContext;
@@ -44,7 +44,7 @@ export class EarlyFlags {
     this.#awaited.clear();
   }
 
-  /** Leaves the awaited flags to the writers, because a render begins. */
+  /** Leaves the awaited flags to `FlagSender`, because a render begins. */
   reset(): void {
     this.#awaited.clear();
     this.#deadlineMs = undefined;

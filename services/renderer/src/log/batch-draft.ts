@@ -1,0 +1,97 @@
+import type { Task } from "@ringwall/actor";
+import type { Head } from "@ringwall/engine";
+import type { BatchContent } from "@ringwall/streams";
+import type { Inputs } from "@ringwall/wire";
+import type { LastBody, RefusedWorkloads } from "../refused/refused-workloads.ts";
+import type { WantedBody } from "../refused/wanted-body.ts";
+
+/** What the log says about one workload. */
+export interface Emitted {
+  /** The digest of its body. One that is refused or waiting may have none. */
+  readonly digest: string | undefined;
+  readonly namesWideSets?: true | undefined;
+  /** Why it is refused, if it is. */
+  readonly refusal?: string;
+  readonly isWaiting?: true;
+}
+
+/** A workload whose policy exceeds a limit, or whose rulesets or record are unavailable. */
+interface Refused {
+  readonly id: string;
+  readonly reason: string;
+  readonly wanted: WantedBody | undefined;
+  readonly last: LastBody;
+}
+
+/** Collects the differences from what the log says, and updates `emitted` to match. */
+export class BatchDraft implements BatchContent {
+  readonly inputs: Inputs;
+  readonly full: boolean;
+  readonly emitted: Map<string, Emitted>;
+  readonly set = new Map<string, string[]>();
+  readonly removed: string[] = [];
+  readonly refused = new Map<string, string>();
+  readonly renewed: string[] = [];
+  readonly waiting: string[] = [];
+  /** Their bodies require reads, so `amend` adds them. */
+  readonly #unamended: Refused[] = [];
+
+  /** Without `emitted`, the batch is a full one. */
+  constructor(inputs: Inputs, emitted: Map<string, Emitted> | undefined) {
+    this.inputs = inputs;
+    this.full = emitted === undefined;
+    this.emitted = emitted ?? new Map();
+  }
+
+  get isEmpty(): boolean {
+    const { set, removed, refused, renewed, waiting } = this;
+    return set.size + removed.length + refused.size + renewed.length + waiting.length === 0;
+  }
+
+  addBody(id: string, head: Exclude<Head, { kind: "refused" }>, isRenewed: boolean): void {
+    const { digest, namesWideSets } = head;
+    if (this.#record(id, { digest, namesWideSets })) this.#assign(digest, id);
+    if (namesWideSets && isRenewed) this.renewed.push(id);
+  }
+
+  addRemoved(id: string): void {
+    if (this.emitted.delete(id)) this.removed.push(id);
+  }
+
+  addWaiting(id: string, last: Emitted | undefined): void {
+    const { digest, namesWideSets } = last ?? {};
+    if (this.#record(id, { digest, namesWideSets, isWaiting: true })) this.waiting.push(id);
+  }
+
+  addRefused(refused: Refused): void {
+    this.#unamended.push(refused);
+  }
+
+  /** Adds the refusals with their amended last bodies, whose objects go into `objects`. Throws EffectFailed. */
+  *amend(bodies: RefusedWorkloads, objects: Map<string, Uint8Array>): Task<void> {
+    for (const { id, reason, wanted, last } of this.#unamended.splice(0)) {
+      const amended = wanted && (yield* bodies.amend(id, wanted, last));
+      if (!this.#record(id, { digest: amended?.digest, refusal: reason })) continue;
+      this.refused.set(id, reason);
+      if (amended === undefined) continue;
+      if (!this.set.has(amended.digest)) {
+        for (const [digest, bytes] of amended.objects) objects.set(digest, bytes);
+      }
+      this.#assign(amended.digest, id);
+    }
+  }
+
+  /** Records a workload's state. Returns false if the log already has that state. */
+  #record(id: string, next: Emitted): boolean {
+    const last = this.emitted.get(id);
+    this.emitted.set(id, next);
+    if (last === undefined || last.digest !== next.digest) return true;
+    return last.refusal !== next.refusal || last.isWaiting !== next.isWaiting;
+  }
+
+  #assign(digest: string, id: string): void {
+    const workloads = this.set.get(digest);
+    if (workloads === undefined) this.set.set(digest, [id]);
+    else workloads.push(id);
+  }
+}

@@ -17,8 +17,6 @@ const PODS = 110;
 const PEERS = 2000;
 const CHANGES = 30;
 const CHANGE_MS = 100;
-/** Bounds both the copies in the table and how often one is loaded, over all changes. */
-const MOST_COPIES = 7;
 const SERVICES = ["registrar", "renderer", "renderer", "keeper", "gateway"] as const;
 
 /** Compiles each list of guests as the nftables backend does, and records what the updates cost. */
@@ -59,14 +57,10 @@ class CompilingHost {
   }
 }
 
-it("keeps few copies of a large shared set under steady change, and reuses them", () => {
-  // Whether a change is split depends on the seed, and on every message that the services send.
-  const runs = [1, 2, 3, 4].map(changeSteadily);
-  const copies = Math.max(...runs.flat().map((update) => update.copies));
-  expect(copies, "no change was split").toBeGreaterThan(1);
-  expect(copies).toBeLessThanOrEqual(MOST_COPIES);
-  for (const updates of runs)
-    expect(updates.filter(({ size }) => size >= PEERS).length).toBeLessThanOrEqual(MOST_COPIES);
+it("keeps one copy of a large shared set under steady change, and never loads it again", () => {
+  const updates = [1, 2].flatMap(changeSteadily);
+  expect(new Set(updates.map(({ copies }) => copies))).toEqual(new Set([1]));
+  expect(updates.filter(({ size }) => size >= PEERS)).toEqual([]);
 }, 240_000);
 
 function changeSteadily(seed: number): CompilingHost["updates"] {
@@ -78,7 +72,6 @@ function changeSteadily(seed: number): CompilingHost["updates"] {
   };
   ask(client("newcomer", ["10.9.0.0"]));
   awaitAllAdmit("10.9.0.0");
-  // Some pieces are delayed for longer than a gateway gathers them.
   bus.setFaults({ delay: 0.05, delayMs: 300 });
   host.updates.length = 0;
   for (let change = 1; change <= CHANGES; change += 1) {

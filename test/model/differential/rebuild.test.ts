@@ -7,7 +7,7 @@ import { watchVersions } from "../../support/pipeline/version-watch.ts";
 
 const DEADLINE_MS = 90_000;
 /** A full batch of these has two parts. */
-const WORKLOADS = 40_000;
+const WORKLOADS = 45_000;
 
 describe("a renderer that is killed during a rebuild", { timeout: 480_000 }, () => {
   it("creates no new versions: the next commit changes only the inputs", async () => {
@@ -28,7 +28,7 @@ describe("a renderer that is killed during a rebuild", { timeout: 480_000 }, () 
     // The proxy lets only the first part of the full batch through.
     const proxy = await FaultyProxy.start(Number(new URL(nats.url).port));
     stack.defer(() => proxy.close());
-    proxy.limitSubjects("rw.rendered.", 1);
+    proxy.limitWrites("rw.rendered.", 1);
     const before = await lastSequence();
     plane.startRenderer(proxy.url);
     await eventually("a dropped part", () => proxy.dropped > 0, Boolean, DEADLINE_MS);

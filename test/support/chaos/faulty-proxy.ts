@@ -29,7 +29,7 @@ export class FaultyProxy {
   readonly #certificate: Certificate;
   readonly #links = new Set<Link>();
   readonly #drops = new Map<string, number>();
-  #writeLimit: { prefix: string; count: number; subjects: Set<string> } | undefined;
+  #writeLimit: { prefix: string; count: number } | undefined;
   #refusing = false;
   #paused = false;
   #dropped = 0;
@@ -68,9 +68,9 @@ export class FaultyProxy {
     this.#drops.set(stream, count);
   }
 
-  /** Drops the writes to subjects that begin with `prefix`, except to the first `count` of them. */
-  limitSubjects(prefix: string, count: number): void {
-    this.#writeLimit = { prefix, count, subjects: new Set() };
+  /** Drops the writes to subjects that begin with `prefix`, except the first `count`. */
+  limitWrites(prefix: string, count: number): void {
+    this.#writeLimit = { prefix, count };
   }
 
   /** Stops forwarding in both directions and keeps connections open. */
@@ -162,8 +162,8 @@ export class FaultyProxy {
     if (limit === undefined) return false;
     const subject = /^H?PUB (\S+)/.exec(frame.toString("latin1", 0, 512))?.[1];
     if (!subject?.startsWith(limit.prefix)) return false;
-    if (limit.subjects.size < limit.count) limit.subjects.add(subject);
-    if (limit.subjects.has(subject)) return false;
+    limit.count -= 1;
+    if (limit.count >= 0) return false;
     this.#dropped += 1;
     return true;
   }

@@ -63,7 +63,7 @@ describe("VersionOracle", () => {
     oracle.regressed(log.slice(0, 1));
     takeAll(oracle, [begin(2, 3n), first(3, 3n, "web-1")]);
 
-    expect(oracle.take(first(4, 2n, "web-2"))).toBeUndefined();
+    expect(oracle.take(first(4, 2n, "web-2"))).toBe(false);
 
     expect([...oracle.fold.heads.keys()]).toEqual(["web-1"]);
   });

@@ -10,6 +10,8 @@ import { newArchivePath, OPTIONS, TestStore } from "../testing/store.ts";
 import { backUp } from "./back-up.ts";
 
 const NAMES = names();
+/** A round begins by asking where this log starts. */
+const FORMER_LOG = "rw.version.1";
 let source: TestStore;
 let target: TestStore;
 let path: string;
@@ -21,6 +23,7 @@ beforeEach(async () => {
     newArchivePath(),
   ]);
   await source.put(NAMES.audit, "0");
+  await source.put(FORMER_LOG, "idle");
 });
 
 afterEach(() => Promise.all([source[Symbol.asyncDispose](), target[Symbol.asyncDispose]()]));
@@ -40,7 +43,7 @@ function interfere(on: {
   const streamInfo = bus.streamInfo.bind(bus);
   let round: Promise<unknown> | undefined;
   bus.jsm.streams.getMessage = async (stream, query) => {
-    if (Object.values(query).includes(NAMES.version(0))) round ??= Promise.resolve(on.round?.());
+    if (Object.values(query).includes(FORMER_LOG)) round ??= Promise.resolve(on.round?.());
     await round;
     return getMessage(stream, query);
   };
@@ -93,9 +96,9 @@ it("never ends a stream before one that refers to it", async () => {
     ["TOKENS", (n: number) => NAMES.token(`t${n}`)],
     ["REGISTRY", (n: number) => NAMES.registryWorkload(0, `w${n}`)],
     ["CONTENT", (n: number) => NAMES.content("a", n)],
-    ["RENDERED", () => NAMES.rendered(0)],
-    ["VERSIONS", () => NAMES.version(0)],
-    ["CHECKPOINTS", (n: number) => NAMES.checkpoint("version", 0, "a", n)],
+    ["RENDERED", () => NAMES.rendered],
+    ["VERSIONS", () => NAMES.versions],
+    ["CHECKPOINTS", (n: number) => NAMES.checkpoint("version", "a", n)],
   ] as const;
   let change = 0;
   interfere({
@@ -106,7 +109,9 @@ it("never ends a stream before one that refers to it", async () => {
   });
   await roundTrip();
   const counts = await Promise.all(
-    pipeline.map(async ([stream]) => (await target.values(stream)).length),
+    pipeline.map(
+      async ([stream]) => (await target.values(stream)).filter((value) => value !== "idle").length,
+    ),
   );
   expect(counts).toEqual([...new Set(counts)].sort((a, b) => b - a));
 });
@@ -133,12 +138,11 @@ it("keeps a workload whose record is replaced before the backup has read it", as
 });
 
 it("drops the start of a log that is trimmed during the backup, which could leave a hole", async () => {
-  await source.put(NAMES.version(1), "idle");
-  await source.put(NAMES.version(0), "1");
+  await source.put(NAMES.versions, "1");
   interfere({
     async round() {
-      for (const value of ["2", "3"]) await source.put(NAMES.version(0), value);
-      await source.bus.jsm.streams.purge("rw-VERSIONS", { filter: NAMES.version(0), keep: 1 });
+      for (const value of ["2", "3"]) await source.put(NAMES.versions, value);
+      await source.bus.jsm.streams.purge("rw-VERSIONS", { filter: NAMES.versions, keep: 1 });
     },
   });
   await roundTrip();

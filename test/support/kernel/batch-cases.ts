@@ -18,6 +18,7 @@ import { ChildRecorder } from "./child-recorder.ts";
 import { holdsFlushGuards } from "./flush-guard-case.ts";
 import { changesConnections, changesLinks, sendsProbes } from "./netlink-cases.ts";
 import { listsLikeNft } from "./random-tables.ts";
+import { writesRulesLikeNft } from "./typed-rule-case.ts";
 
 /** `runs` is the number of runs of a property. */
 type BatchCase = (nft: readonly string[], runs: number) => Promise<void>;
@@ -130,6 +131,7 @@ const recognizesOwnBatches: BatchCase = async (nft) => {
 
 export const BATCH_CASES: Readonly<Record<string, BatchCase>> = {
   "netlink and nft accept the same transactions and leave the same sets": leavesSameSets,
+  "netlink and nft leave the same rules of guests": writesRulesLikeNft,
   "a random table is listed as nft lists it": (nft, runs) => listsLikeNft(nft, 4 * runs),
   "tracked connections are listed, invalidated and deleted": changesConnections,
   "links, routes and neighbours are read and changed": changesLinks,

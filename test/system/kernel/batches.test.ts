@@ -1,4 +1,4 @@
-/** Writing set elements over netlink, and what is left to nft. */
+/** Writing set elements and rules over netlink, and what is left to nft. */
 import { inNetns, Netlab } from "@ringwall/devenv";
 import {
   NO_DRIFT,

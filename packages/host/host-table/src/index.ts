@@ -56,7 +56,7 @@ export { followedRoutes, RouteResetter } from "./resets/route-resetter.ts";
 export { type AlwaysAccept, type CompileOptions, compileNftables } from "./table/compile.ts";
 export type { Exemptions } from "./table/compile-options.ts";
 export { logRules, modeRule } from "./table/denial-rules.ts";
-export { LOAD_GUARD_SETS, loadGuardRules } from "./table/load-guard.ts";
+export { LOAD_GUARD_SETS, typedLoadGuard } from "./table/load-guard.ts";
 export {
   describeExcess,
   MAX_PATTERNS,
@@ -76,3 +76,4 @@ export { compileRoute, type OwnHost, REJECTIONS, type RouteChains } from "./tabl
 export { clusterPortsOf, type RouteShare, routeShares } from "./table/route-shares.ts";
 export { SET_KINDS, tieredPath } from "./table/rule-chains.ts";
 export { MODE_COMMENTS, NFPROTO, OUTBOUND_MODE_COMMENTS, TABLE } from "./table/ruleset.ts";
+export { jumpTo } from "./table/sections.ts";

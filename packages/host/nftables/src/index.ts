@@ -84,6 +84,7 @@ export {
   TO_GUEST,
   TO_RESOLVER,
   TO_SERVICE,
+  typedConnectionRules,
   WAS_EVALUATED,
   WAS_SENT,
 } from "./rules/conntrack-labels.ts";
@@ -101,7 +102,7 @@ export { checkPort, inexpressible } from "./rules/inexpressible.ts";
 export { AFTER_IPVS, deferServiceCalls, FORWARDED_BY_IPVS } from "./rules/ipvs.ts";
 export { L4, PORT_L4 } from "./rules/l4-protocol.ts";
 export { type PeerCover, peerCover } from "./rules/peer-cover.ts";
-export { comparedPortMatches, isListWithRange } from "./rules/port-cover.ts";
+export { comparedPortMatches, comparedPortTerms, isListWithRange } from "./rules/port-cover.ts";
 export {
   dialledProtocolMatches,
   FAMILIES,
@@ -109,6 +110,7 @@ export {
   familyOf,
   joinRule,
   protocolMatch,
+  protocolTerms,
 } from "./rules/protocol-match.ts";
 export { DIALLED_PORT } from "./rules/published.ts";
 export {
@@ -139,6 +141,8 @@ export {
   lastListing,
   terseListCommand,
 } from "./table/live-table.ts";
+export { formatRule, formatTerms, type Rule, type Term, type Verdict } from "./table/rule.ts";
 export { elementCommands, fullScript, tableScript, toScript } from "./table/script.ts";
 export { SetElements } from "./table/set-elements.ts";
 export * from "./table/table.ts";
+export { readTarget, verdictMap } from "./table/verdict-map.ts";

@@ -4,7 +4,7 @@
  */
 
 import { DEFAULT_NATS_PORT, type TrackedConnection } from "@ringwall/host-table";
-import { familyOf, L4 } from "@ringwall/nftables";
+import { familyOf, L4, type Term } from "@ringwall/nftables";
 import type { GuestBinding, GuestTable } from "../guest-backend.ts";
 import type { GuestBody } from "../guest-body.ts";
 import { checkAddress } from "../table/bindings.ts";
@@ -41,12 +41,13 @@ export function isOwnNatsConnection(
 }
 
 /** Returns alternatives that match what `match` does, except the port of NATS at these addresses. */
-export function exceptNats(match: string, addresses: readonly string[]): string[] {
-  const family = match.includes("ip6 saddr") ? "ip6" : "ip";
+export function exceptNats(match: Term[], addresses: readonly string[]): Term[][] {
+  const family = match.find((term) => term.kind === "address")?.family;
   const own = addresses.filter((address) => familyOf(address) === family);
   if (own.length === 0) return [match];
   const elsewhere = own.map((address) => `${family} daddr != ${address}`).join(" ");
-  return [elsewhere, "meta l4proto != 6", `tcp dport != ${DEFAULT_NATS_PORT}`].map(
-    (other) => `${match} ${other}`,
-  );
+  return [elsewhere, "meta l4proto != 6", `tcp dport != ${DEFAULT_NATS_PORT}`].map((text) => [
+    ...match,
+    { kind: "text", text },
+  ]);
 }

@@ -10,6 +10,7 @@ import {
   type Family,
   familyOf,
   isJsonObject,
+  verdictMap,
 } from "@ringwall/nftables";
 
 /** The length of `CompiledBinding.run`. */
@@ -74,26 +75,18 @@ export function bindingSets(bindings: Bindings): BindingSet[] {
         entries: new Map(own.map(([address, { holder }]) => holderEntry([address, holder]))),
         read: (listed) => readHolder(listed).map(holderEntry),
       },
-      ...[...DIRECTIONS, "routes" as const].map((purpose) => ({
-        name: mapName(purpose, family),
-        declaration: `map ${mapName(purpose, family)} { typeof ${family} saddr : verdict; }`,
-        entries: new Map(
-          own.flatMap(([address, { [purpose]: chain }]) =>
-            chain ? [chainEntry([address, chain])] : [],
-          ),
-        ),
-        read: (listed: unknown) => readChain(listed).map(chainEntry),
-      })),
+      ...[...DIRECTIONS, "routes" as const].map((purpose) => {
+        const targets = own.flatMap(([address, { [purpose]: chain }]) =>
+          chain ? [[address, chain] as const] : [],
+        );
+        return verdictMap(mapName(purpose, family), `${family} saddr`, new Map(targets));
+      }),
     ];
   });
 }
 
 function holderEntry([address, holder]: [string, string]): [string, string] {
   return [`${address} . ${address}`, `comment "${holder}"`];
-}
-
-function chainEntry([address, chain]: [string, string]): [string, string] {
-  return [address, `: goto ${chain}`];
 }
 
 /** Returns an address in canonical form. Throws AgentError `option-invalid` if no packet can have it. */
@@ -109,13 +102,6 @@ export function readHolder(listed: unknown): [address: string, holder: string][]
   if (!isJsonObject(element) || !isJsonObject(element.val)) return [];
   const pair: unknown = element.val.concat;
   return Array.isArray(pair) && pair[0] === pair[1] ? toEntry(pair[0], element.comment) : [];
-}
-
-/** Parses a listed element of a verdict map into its address and chain. Empty for a foreign one. */
-export function readChain(listed: unknown): [address: string, chain: string][] {
-  const [address, verdict]: readonly unknown[] = Array.isArray(listed) ? listed : [];
-  const jump = isJsonObject(verdict) ? verdict.goto : undefined;
-  return toEntry(address, isJsonObject(jump) ? jump.target : undefined);
 }
 
 function toEntry(address: unknown, value: unknown): [string, string][] {

@@ -1,7 +1,7 @@
 /** Compiles one body to chains that are named after their content, so equal rules share them. */
 import { hash } from "node:crypto";
-import { loadGuardRules, tieredPath } from "@ringwall/host-table";
-import type { Chain, Direction } from "@ringwall/nftables";
+import { tieredPath, typedLoadGuard } from "@ringwall/host-table";
+import { type Chain, type Direction, formatTerms, typedChain } from "@ringwall/nftables";
 import { quarantineRole } from "@ringwall/rendered";
 import { EnforcementMode, memoize, RuleAction, RuleTier } from "@ringwall/wire";
 import type { GuestBody } from "../guest-body.ts";
@@ -87,13 +87,19 @@ function compileDirection(
     rule: each.rule,
     target: shared.byKey.get(each.key)?.chain.name ?? matchesOf(each),
   }));
-  const content = matched.map(({ rule, target }) => [rule.tier, rule.action, rule.id, target]);
+  const content = matched.map(({ rule, target }) => [
+    rule.tier,
+    rule.action,
+    rule.id,
+    typeof target === "string" ? target : target.map(formatTerms),
+  ]);
   const digest = hash("sha256", JSON.stringify([mode, content]));
   const entry = `rules_${direction}_${digest.slice(0, HASH_LENGTH)}`;
   const dropped = deniedChain(direction, EnforcementMode.ENFORCED);
   const path = { rules: entry, denied };
   const hasDenyOrPass = rules.some(({ rule }) => rule.action !== RuleAction.ALLOW);
-  const guard = hasDenyOrPass ? loadGuardRules(`goto ${denied}`) : [];
+  const deny = { kind: "goto", chain: denied } as const;
+  const guard = hasDenyOrPass ? typedLoadGuard(deny) : [];
   const builder = tieredPath(path, [...bodyPrologue(direction), ...guard]);
   for (const { rule, target } of matched) {
     if (typeof target === "string") builder.jump(rule, target);
@@ -101,11 +107,7 @@ function compileDirection(
     else target.forEach(builder.begin(rule, 0, rule.tier === RuleTier.RECEIVER ? dropped : denied));
   }
   // The base chain accepts an outbound packet that no rule decides.
-  const last = direction === "inbound" ? [`goto ${denied} comment "no rule"`] : [];
-  const chains = builder
-    .chains()
-    .map((chain) =>
-      chain.name === entry ? { ...chain, rules: [...chain.rules, ...last] } : chain,
-    );
+  const last = direction === "inbound" ? [{ terms: [deny], comment: "no rule" }] : [];
+  const chains = builder.chains(last).map(({ name, rules }) => typedChain(name, rules));
   return { entry, chains };
 }

@@ -1,6 +1,12 @@
 /** The chains around the guests' rules. */
 
-import { logRules, MODE_COMMENTS, modeRule, OUTBOUND_MODE_COMMENTS } from "@ringwall/host-table";
+import {
+  jumpTo,
+  logRules,
+  MODE_COMMENTS,
+  modeRule,
+  OUTBOUND_MODE_COMMENTS,
+} from "@ringwall/host-table";
 import {
   baseChain,
   type Chain,
@@ -10,6 +16,7 @@ import {
   exemptionMatches,
   FAMILIES,
   familyOf,
+  formatRule,
   GUEST_HOOKS,
   GUEST_LABELS,
   HOST_TRAFFIC,
@@ -18,10 +25,12 @@ import {
   LABEL_BEFORE_NAT,
   LABEL_HANDSHAKE,
   MET_LABELS,
+  type Rule,
   regularChain,
   TO_GUEST,
   TO_RESOLVER,
   TO_SERVICE,
+  typedConnectionRules,
   UNTRACKED_DNS_ANSWERS,
 } from "@ringwall/nftables";
 import { EnforcementMode } from "@ringwall/wire";
@@ -81,10 +90,10 @@ export function waitingChain(direction: Direction, state: "open" | "closed" | "a
 }
 
 /** Returns the rules that precede a policy's own. */
-export function bodyPrologue(direction: Direction): string[] {
+export function bodyPrologue(direction: Direction): Rule[] {
   return [
-    ...(direction === "outbound" ? [`jump ${RENEWAL_CHAIN.name} comment "DHCP"`] : []),
-    ...connectionRules(GUEST_LABELS[direction], "established"),
+    ...(direction === "outbound" ? [jumpTo(RENEWAL_CHAIN.name, "DHCP")] : []),
+    ...typedConnectionRules(GUEST_LABELS[direction], "established"),
     ...reversedPrologue(direction),
     jumpToExempt(direction),
   ];
@@ -112,7 +121,7 @@ export function fixedChains(
       ...deniedChains(direction, bridges, logPerSecond),
       regularChain(waitingChain(direction, "closed"), [
         PASS_REPLY,
-        jumpToExempt(direction),
+        formatRule(jumpToExempt(direction)),
         ...logRules(`guest ${direction} without a policy`, logPerSecond),
         'counter drop comment "no policy"',
       ]),
@@ -267,8 +276,8 @@ function fromHostRules(perimeter: Perimeter): string[] {
   );
 }
 
-function jumpToExempt(direction: Direction): string {
-  return `jump exempt_${direction} comment "exempt"`;
+function jumpToExempt(direction: Direction): Rule {
+  return jumpTo(`exempt_${direction}`, "exempt");
 }
 
 function guestChain(name: keyof typeof GUEST_HOOKS, rules: readonly string[]): Chain {

@@ -1,6 +1,6 @@
-import { FAMILIES, type LiveTable } from "@ringwall/nftables";
+import { FAMILIES, type LiveTable, readTarget } from "@ringwall/nftables";
 import type { FoundTable } from "../guest-backend.ts";
-import { GUEST_SETS, mapName, readChain, readHolder } from "./bindings.ts";
+import { GUEST_SETS, mapName, readHolder } from "./bindings.ts";
 import { SOURCES_CHAIN, waitingChain } from "./fixed-chains.ts";
 
 /** Describes a full listing of the guests' table. */
@@ -9,7 +9,7 @@ export function describeFoundTable(live: LiveTable): FoundTable {
   const holders = new Map(elements(Object.values(GUEST_SETS)).flatMap(readHolder));
   const maps = FAMILIES.map((family) => mapName("inbound", family));
   const openHolders = new Set<string>();
-  for (const [address, chain] of elements(maps).flatMap(readChain)) {
+  for (const [address, chain] of elements(maps).flatMap(readTarget)) {
     const holder = holders.get(address);
     if (holder === undefined || chain !== waitingChain("inbound", "open")) continue;
     openHolders.add(holder);

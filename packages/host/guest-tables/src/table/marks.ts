@@ -3,7 +3,7 @@
  * bridge ports. The guests' table clears them before routing and NAT.
  */
 import { hash } from "node:crypto";
-import { type BindingSet, isJsonObject } from "@ringwall/nftables";
+import { type BindingSet, verdictMap } from "@ringwall/nftables";
 import type { Bindings, CompiledBinding } from "./bindings.ts";
 
 const MARK_PREFIX = 0x5200_0000;
@@ -63,15 +63,8 @@ export function listedAddresses(bindings: Bindings): ListedAddress[] {
 
 /** Returns `MARK_MAP`. */
 export function markMap(bindings: Bindings): BindingSet {
-  const entry = (mark: unknown, chain: unknown): [string, string] => [`${mark}`, `: goto ${chain}`];
-  return {
-    name: MARK_MAP,
-    declaration: `map ${MARK_MAP} { typeof meta mark : verdict; }`,
-    entries: new Map(listedAddresses(bindings).map(({ mark, inbound }) => entry(mark, inbound))),
-    read: (listed) => {
-      const [mark, verdict]: readonly unknown[] = Array.isArray(listed) ? listed : [];
-      const jump = isJsonObject(verdict) ? verdict.goto : undefined;
-      return isJsonObject(jump) ? [entry(mark, jump.target)] : [];
-    },
-  };
+  const targets = listedAddresses(bindings).map(
+    ({ mark, inbound }) => [`${mark}`, inbound] as const,
+  );
+  return verdictMap(MARK_MAP, "meta mark", new Map(targets));
 }

@@ -3,7 +3,7 @@
  * again as the host, so only the leg between the caller and the proxy shows who calls.
  */
 import { hash } from "node:crypto";
-import { loadGuardRules, tieredPath } from "@ringwall/host-table";
+import { tieredPath, typedLoadGuard } from "@ringwall/host-table";
 import {
   ADDRESSED_HERE,
   baseChain,
@@ -11,8 +11,9 @@ import {
   familyOf,
   GUEST_HOOKS,
   LEFT_TO_GUEST,
-  regularChain,
+  type Rule,
   TO_RESOLVER,
+  typedChain,
 } from "@ringwall/nftables";
 import { appliesTo, bodyRules } from "@ringwall/rendered/decide";
 import { Protocol, parseProtocol, RuleAction, RuleDirection } from "@ringwall/wire";
@@ -125,21 +126,23 @@ function portRules(
   const content = matched.map(({ rule, peers }) => [rule.tier, rule.action, rule.id, peers]);
   const digest = hash("sha256", JSON.stringify([addresses, content]));
   const entry = `proxied_${digest.slice(0, HASH_LENGTH)}`;
-  const deny = `goto ${PROXY_DENIED_CHAIN}`;
+  const deny = { kind: "goto", chain: PROXY_DENIED_CHAIN } as const;
   const hasDenyOrPass = matched.some(({ rule }) => rule.action !== RuleAction.ALLOW);
   const builder = tieredPath({ rules: entry, denied: PROXY_DENIED_CHAIN }, [
     ...addresses.map(
-      (own) => `ct original ${familyOf(own)} saddr ${own} accept comment "the guest itself"`,
+      (own): Rule => ({
+        terms: [
+          { kind: "text", text: `ct original ${familyOf(own)} saddr ${own}` },
+          { kind: "accept" },
+        ],
+        comment: "the guest itself",
+      }),
     ),
-    ...(hasDenyOrPass ? loadGuardRules(deny) : []),
+    ...(hasDenyOrPass ? typedLoadGuard(deny) : []),
   ]);
   for (const { rule, peers } of matched) peers.forEach(builder.begin(rule, 0));
   const chains = builder
-    .chains()
-    .map((chain) =>
-      chain.name === entry
-        ? regularChain(entry, [...chain.rules, `${deny} comment "no rule"`])
-        : chain,
-    );
+    .chains([{ terms: [deny], comment: "no rule" }])
+    .map(({ name, rules }) => typedChain(name, rules));
   return { entry, chains };
 }

@@ -23,7 +23,9 @@ function stepsOf(from: GuestTable, to: GuestTable): { published: number; bound: 
   const plan = planTable(to, LINKS, compile(from));
   const transactions = (plan.ok && plan.update?.transactions) || [];
   const changing = (set: string) =>
-    transactions.findIndex((commands) => commands.some((command) => command.set === set));
+    transactions.findIndex((commands) =>
+      commands.some((command) => (command.set ?? command.map) === set),
+    );
   return { published: changing("published4"), bound: changing("inbound4") };
 }
 

@@ -7,13 +7,21 @@ import {
   type Chain,
   type Direction,
   FROM_CLIENT_PORT,
+  formatTerms,
   GUEST_LABELS,
+  L4,
   REPLY_LABELS,
+  type Rule,
   regularChain,
   SKIP_KNOWN_DIRECTION,
+  type Term,
 } from "@ringwall/nftables";
 
-const TCP_REPLY = "meta l4proto 6 ct direction reply";
+const TCP_REPLY_TERMS: readonly Term[] = [
+  { kind: "protocol", number: L4.tcp },
+  { kind: "connection", is: "reply" },
+];
+const TCP_REPLY = formatTerms(TCP_REPLY_TERMS);
 const OPPOSITE = { inbound: "outbound", outbound: "inbound" } as const;
 
 /** Accepts a reply that was only sent through the rules to be checked. */
@@ -28,11 +36,17 @@ export function checkRepliesRule(direction: Direction): string {
 }
 
 /** Returns the rules of a body that label a checked reply, and accept the server's segments after it. */
-export function reversedPrologue(direction: Direction): string[] {
-  return [
-    `${TCP_REPLY} ${REPLY_LABELS[direction].set} comment "reversed"`,
-    `ct direction original ${REPLY_LABELS[OPPOSITE[direction]].match} jump reversed comment "reversed"`,
+export function reversedPrologue(direction: Direction): Rule[] {
+  const checked: Term[] = [
+    ...TCP_REPLY_TERMS,
+    { kind: "set label", bit: REPLY_LABELS[direction].bit },
   ];
+  const served: Term[] = [
+    { kind: "connection", is: "original" },
+    { kind: "label", bit: REPLY_LABELS[OPPOSITE[direction]].bit },
+    { kind: "jump", chain: REVERSED_CHAIN.name },
+  ];
+  return [checked, served].map((terms) => ({ terms, comment: "reversed" }));
 }
 
 /** Accepts the server's segments, unless the client's were denied. */

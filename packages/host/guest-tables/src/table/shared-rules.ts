@@ -1,6 +1,6 @@
 /** Gives an allow rule that many bodies have a chain of its own, so that it is written only once. */
 
-import type { Chain } from "@ringwall/nftables";
+import { type Chain, formatRule, type Rule, typedChain } from "@ringwall/nftables";
 import { RuleAction } from "@ringwall/wire";
 import type { GuestRule, RuleChange } from "./body-rules.ts";
 import { type MatchedSets, ruleMatches } from "./shared-sets.ts";
@@ -48,11 +48,15 @@ export function assignSharedRules(
   const changed = findCandidates(rules, former).flatMap(({ guestRule, bodies }) => {
     const { key, identity, rule } = guestRule;
     const lines = ruleMatches(guestRule, sets).map(
-      (match) => `${match} counter accept comment "${rule.comment}"`,
+      (match): Rule => ({
+        terms: [...match, { kind: "counter" }, { kind: "accept" }],
+        comment: rule.comment,
+      }),
     );
-    const same = free.get(contentOf(lines));
+    const content = contentOf(lines.map(formatRule));
+    const same = free.get(content);
     if (same === undefined) return lines.length === 0 ? [] : { key, identity, lines, bodies };
-    free.delete(contentOf(lines));
+    free.delete(content);
     byKey.set(key, same);
     return [];
   });
@@ -65,7 +69,7 @@ export function assignSharedRules(
     unused.delete(identity);
     rewritesChains ||= reused !== undefined;
     const name = reused ?? `rules_shared_${nextNumber++}`;
-    byKey.set(key, { identity, chain: { name, hook: "", rules: lines } });
+    byKey.set(key, { identity, chain: typedChain(name, lines) });
   }
   return { byKey, nextNumber, rewritesChains };
 }

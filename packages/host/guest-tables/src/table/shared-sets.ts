@@ -7,9 +7,9 @@ import {
   countElements,
   type Family,
   isCheaperToRefill,
-  joinRule,
   type PeerCover,
   peerCover,
+  type Term,
 } from "@ringwall/nftables";
 import { RuleAction } from "@ringwall/wire";
 import type { GuestRule, RuleChange } from "./body-rules.ts";
@@ -157,14 +157,17 @@ export function changeSetsInPlace(
   return byKey.size === before.byKey.size ? { sets: { ...before, byKey }, parts } : undefined;
 }
 
-/** Returns the alternative nft matches for the packets that a rule covers. */
-export function ruleMatches({ rule, direction, setKey }: GuestRule, sets: MatchedSets): string[] {
+/** Returns the alternative matches for the packets that a rule covers. */
+export function ruleMatches({ rule, direction, setKey }: GuestRule, sets: MatchedSets): Term[][] {
   // The interfaces are those of a host, so the rule allows a guest nothing.
   if (rule.hasInterfaces) return [];
   const field = direction === "outbound" ? "daddr" : "saddr";
   const nameSets = rule.nameSets.filter(({ pattern }) => !sets.omitted.has(pattern));
   return [...(sets.byKey.get(setKey)?.parts ?? []), ...nameSets].flatMap(({ family, name }) =>
-    rule.matches[family].map((match) => joinRule(`${family} ${field} @${name}`, match)),
+    rule.terms[family].map((match): Term[] => [
+      { kind: "address", family, field, set: name },
+      ...match,
+    ]),
   );
 }
 

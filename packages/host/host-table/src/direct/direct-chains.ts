@@ -23,7 +23,7 @@ import {
 import type { CompileOptions } from "../table/compile-options.ts";
 import { deniedSetsOf, logRules, modeRule } from "../table/denial-rules.ts";
 import { type InputLayout, toContainer, toContainerChain } from "../table/input-chains.ts";
-import { loadGuardRules } from "../table/load-guard.ts";
+import { typedLoadGuard } from "../table/load-guard.ts";
 import { tieredPath } from "../table/rule-chains.ts";
 import {
   type CompiledRule,
@@ -34,6 +34,7 @@ import {
   PUBLISHED_CHAIN,
   peerMatch,
 } from "../table/ruleset.ts";
+import { formatChain } from "../table/sections.ts";
 import { SELECT_DIRECT, selectChains, targetMatch } from "./select-chains.ts";
 
 const [RENUMBERED, TO_CONTAINER] = ["direct_renumbered", "direct_container"];
@@ -76,7 +77,10 @@ function renumberedChains(
         coversPort(traffic, protocolOfIpNumber(protocol), hostPort),
       )
       .map(targetMatch);
-  const path = tieredPath(PATH, layout.hasDenyOrPass ? loadGuardRules(`goto ${PATH.denied}`) : []);
+  const path = tieredPath(
+    PATH,
+    layout.hasDenyOrPass ? typedLoadGuard({ kind: "goto", chain: PATH.denied }) : [],
+  );
   for (const { rule, number, sets } of rules) {
     if (rule.direction !== RuleDirection.INBOUND) continue;
     const add = path.begin(rule, number);
@@ -103,7 +107,7 @@ function renumberedChains(
   ]);
   return [
     denied,
-    ...path.chains(),
+    ...path.chains().map(formatChain),
     ...(hasContainers ? [toContainerChain(TO_CONTAINER, PATH, layout)] : []),
     regularChain(RENUMBERED, [
       ...alwaysAccept

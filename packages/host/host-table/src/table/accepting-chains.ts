@@ -5,7 +5,7 @@ import { RuleAction } from "@ringwall/wire";
 import { loadGuardRules } from "./load-guard.ts";
 import type { PolicyRule } from "./policy-rules.ts";
 import type { CompiledRule } from "./ruleset.ts";
-import { Sections } from "./sections.ts";
+import { formatChain, Sections } from "./sections.ts";
 
 /** One copy of some rules. */
 export interface AcceptingPath {
@@ -48,15 +48,17 @@ function tierChains(
   next: string,
 ): readonly Chain[] {
   const sections = new Sections(name);
+  const add = (text: string, comment: string) =>
+    sections.add({ terms: [{ kind: "text", text }], comment });
   for (const { rule, number, sets } of rules) {
     if (rule.action === RuleAction.ALLOW) sections.begin(number);
     else sections.beginInHead();
     const leave = rule.action === RuleAction.PASS ? next : "return";
     const verdict = rule.action === RuleAction.ALLOW ? "accept" : leave;
     for (const match of sets.flatMap((set) => path.matches(rule, set)))
-      sections.add(`${match} ${verdict} comment "${path.comment(rule)}"`);
+      add(`${match} ${verdict}`, path.comment(rule));
   }
   sections.beginInHead();
-  sections.add(`${next} comment "rules"`);
-  return sections.chains;
+  add(next, "rules");
+  return sections.chains.map(formatChain);
 }

@@ -6,8 +6,14 @@
  * which are declared last and contain every address, have been published. A reload avoids that
  * with stand-ins (stand-ins.ts in @ringwall/nftables), so the guard acts when a table is created.
  */
-import type { AddressSet } from "@ringwall/nftables";
-import { SetElements } from "@ringwall/nftables";
+import {
+  type AddressSet,
+  FAMILIES,
+  formatRule,
+  type Rule,
+  SetElements,
+  type Term,
+} from "@ringwall/nftables";
 
 /** The names of the guard's sets, by family. */
 export const LOADED_SETS = { ip: "loaded4", ip6: "loaded6" } as const;
@@ -24,9 +30,17 @@ export const LOAD_GUARD_SETS: readonly AddressSet[] = [
 ];
 
 /** Returns the guard's rules, which must precede the tiers of a path. `verdict` is that of its deny rules. */
+export function typedLoadGuard(verdict: Term): Rule[] {
+  return FAMILIES.map((family) => ({
+    terms: [
+      { kind: "address", family, field: "saddr", set: LOADED_SETS[family], isNegated: true },
+      verdict,
+    ],
+    comment: "loading",
+  }));
+}
+
+/** Returns `typedLoadGuard` in nft's syntax. */
 export function loadGuardRules(verdict: string): string[] {
-  return [
-    `ip saddr != @${LOADED_SETS.ip} ${verdict} comment "loading"`,
-    `ip6 saddr != @${LOADED_SETS.ip6} ${verdict} comment "loading"`,
-  ];
+  return typedLoadGuard({ kind: "text", text: verdict }).map(formatRule);
 }

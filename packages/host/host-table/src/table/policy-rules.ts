@@ -1,14 +1,16 @@
 import { nameSetName } from "@ringwall/domain-names";
 import {
-  comparedPortMatches,
+  comparedPortTerms,
   dialledProtocolMatches,
   FAMILIES,
   type Family,
+  formatTerms,
   inexpressible,
   isListWithRange,
   joinRule,
-  protocolMatch,
+  protocolTerms,
   serverMatches,
+  type Term,
   toNftComment,
 } from "@ringwall/nftables";
 import { type BodyRule, bodyRules } from "@ringwall/rendered";
@@ -38,6 +40,8 @@ export interface PolicyRule extends Pick<BodyRule, "direction" | "action" | "tie
   readonly shape: string;
   /** Alternative matches for protocol and port. None if the rule covers nothing in that family. */
   readonly matches: Readonly<Record<Family, readonly string[]>>;
+  /** The `matches` without the interfaces, as typed terms. */
+  readonly terms: Readonly<Record<Family, readonly (readonly Term[])[]>>;
   /** Alternative matches for a connection to a published port. */
   readonly published: Readonly<Record<Family, readonly string[]>>;
   /** Alternative matches for the server's segments of a TCP connection. */
@@ -79,14 +83,15 @@ export const toPolicyRule = memoize((rule: BodyRule): PolicyRule => {
   const published = (family: Family) =>
     isLocal ? [] : dialledProtocolMatches(traffic, family, id);
   const withPorts = portProtocolName(protocol);
-  const matches = (family: Family) => {
+  const termsOf = (family: Family) => {
     // A list with a range would be an interval set, which is briefly empty after its rule is written.
     if (withPorts !== undefined && (action !== RuleAction.ALLOW || isListWithRange(ports, id))) {
-      return comparedPortMatches(withPorts, "th dport", ports, id);
+      return comparedPortTerms(withPorts, "th dport", ports, id);
     }
-    const match = protocolMatch(traffic, family, id);
+    const match = protocolTerms(traffic, family, id);
     return match === undefined ? [] : [match];
   };
+  const terms = { ip: termsOf("ip"), ip6: termsOf("ip6") };
   return {
     id,
     traffic,
@@ -101,7 +106,8 @@ export const toPolicyRule = memoize((rule: BodyRule): PolicyRule => {
     ),
     shape: JSON.stringify([id, direction, action, tier, traffic, interfaces, domains]),
     comment: toNftComment(id),
-    matches: arriving(matches),
+    matches: arriving((family) => terms[family].map(formatTerms)),
+    terms,
     published: arriving(published),
     reversed: through("oifname", serverMatches(traffic, id)),
     hasPorts: withPorts !== undefined && ports.length > 0,

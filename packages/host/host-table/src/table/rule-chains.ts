@@ -5,15 +5,18 @@ import {
   joinRule,
   peerCover,
   REDIRECTED_HERE,
+  type Rule,
+  type Term,
+  type Verdict,
 } from "@ringwall/nftables";
 import { tierName } from "@ringwall/rendered";
 import { RuleAction, RuleDirection, type RuleTier } from "@ringwall/wire";
-import { LOAD_GUARD_SETS, loadGuardRules } from "./load-guard.ts";
+import { LOAD_GUARD_SETS, typedLoadGuard } from "./load-guard.ts";
 import type { NameParts } from "./name-demand.ts";
 import type { PolicyRule } from "./policy-rules.ts";
 import { REVERSED_INBOUND, REVERSED_OUTBOUND, reversedChains } from "./reversed-chains.ts";
 import { type CompiledRule, PATHS, type PacketPath, peerMatch } from "./ruleset.ts";
-import { Sections } from "./sections.ts";
+import { formatChain, jumpTo, type NamedRules, Sections } from "./sections.ts";
 
 /** The four nftables sets that can hold the peers of a rule. */
 export const SET_KINDS = [
@@ -121,7 +124,7 @@ function buildChains(
   { hasOutbound, hasDenyOrPass }: Layout,
 ): Chain[] {
   const tiered = (path: PacketPath) =>
-    tieredPath(path, hasDenyOrPass ? loadGuardRules(`goto ${path.denied}`) : []);
+    tieredPath(path, hasDenyOrPass ? typedLoadGuard({ kind: "goto", chain: path.denied }) : []);
   const input = tiered(PATHS.input);
   const published = tiered(PATHS.published);
   const output = tiered(PATHS.output);
@@ -145,7 +148,7 @@ function buildChains(
   const paths = hasOutbound ? [input, published, output] : [input, published];
   const reversed = hasOutbound ? [REVERSED_INBOUND, REVERSED_OUTBOUND] : [REVERSED_OUTBOUND];
   return [
-    ...paths.flatMap((path) => path.chains()),
+    ...paths.flatMap((path) => path.chains().map(formatChain)),
     ...reversed.flatMap((path) => reversedChains(path, rules)),
   ];
 }
@@ -153,8 +156,13 @@ function buildChains(
 /** Collects the chains that evaluate rules on one packet path. */
 export interface PathBuilder {
   /** Starts the next rule. Returns a function that adds one nft rule for it, given the match. */
-  begin(rule: PolicyRule, number: number, denied?: string): (match: string) => void;
-  chains(): readonly Chain[];
+  begin(
+    rule: PolicyRule,
+    number: number,
+    denied?: string,
+  ): (match: string | readonly Term[]) => void;
+  /** Returns the chains. The first one that a packet enters ends with `last`. */
+  chains(last?: readonly Rule[]): readonly NamedRules[];
   /** Adds the next rule, an allow rule whose nft rules are in `chain`. */
   jump(rule: PolicyRule, chain: string): void;
 }
@@ -168,7 +176,7 @@ export function tierChain(path: PacketPath, tier: RuleTier): string {
  * A path with one chain per tier. A deny rule goes to a chain that ends in a verdict. A pass rule is
  * a `return`, so it must be in the tier's own chain: in a section it would leave only that section.
  */
-export function tieredPath(path: PacketPath, guard: readonly string[]): PathBuilder {
+export function tieredPath(path: PacketPath, guard: readonly Rule[]): PathBuilder {
   const tiers = new Map<RuleTier, Sections>();
   const nameOf = (tier: RuleTier) => tierChain(path, tier);
   const sectionsOf = (tier: RuleTier) => {
@@ -177,31 +185,31 @@ export function tieredPath(path: PacketPath, guard: readonly string[]): PathBuil
     return sections;
   };
   return {
-    jump: ({ tier, comment }, chain) => sectionsOf(tier).add(`jump ${chain} comment "${comment}"`),
+    jump: ({ tier, comment }, chain) => sectionsOf(tier).add(jumpTo(chain, comment)),
     begin: ({ tier, action, comment }, number, denied = path.denied) => {
       const sections = sectionsOf(tier);
       if (action === RuleAction.PASS) sections.beginInHead();
       else sections.begin(number);
       const verdict = verdictOf(action, denied);
-      return (match) => sections.add(`${match} counter ${verdict} comment "${comment}"`);
+      return (match) => {
+        const terms = typeof match === "string" ? [{ kind: "text", text: match } as const] : match;
+        sections.add({ terms: [...terms, { kind: "counter" }, verdict], comment });
+      };
     },
-    chains: () => [
+    chains: (last = []) => [
       ...[...tiers.values()].flatMap((sections) => sections.chains),
       {
         name: path.rules,
-        hook: "",
-        rules: [
-          ...guard,
-          ...[...tiers.keys()].map((tier) => `jump ${nameOf(tier)} comment "rules"`),
-        ],
+        rules: [...guard, ...[...tiers.keys()].map((tier) => jumpTo(nameOf(tier))), ...last],
       },
     ],
   };
 }
 
-function verdictOf(action: RuleAction, denied: string): string {
-  if (action === RuleAction.ALLOW) return "accept";
-  return action === RuleAction.PASS ? "return" : `goto ${denied}`;
+function verdictOf(action: RuleAction, denied: string): Verdict {
+  const denies = action !== RuleAction.ALLOW && action !== RuleAction.PASS;
+  if (denies) return { kind: "goto", chain: denied };
+  return { kind: action === RuleAction.PASS ? "return" : "accept" };
 }
 
 function isSame(before: readonly string[], after: readonly string[]): boolean {

@@ -10,11 +10,12 @@ import {
 import { OWNER_OPTION } from "../kernel/kernel-options.ts";
 import type { KernelSupport } from "../kernel/kernel-support.ts";
 import { encodeBatch } from "../netlink/batch.ts";
-import { copyTable, encodeCommand } from "../netlink/copy-table.ts";
+import { copyTable } from "../netlink/copy-table.ts";
 import {
   asTransaction,
   CHAIN,
   ELEMENT_LIST,
+  encodeTableMessage,
   isAboutTable,
   MESSAGE,
   parseTableId,
@@ -138,7 +139,9 @@ export class FlushGuard {
       const held = this.#held;
       if (!held?.table.dynamicSets.length) return;
       const flushes = held.table.dynamicSets.map(({ name }) =>
-        encodeCommand(this.#id, MESSAGE.deleteElements, [encodeAttribute(ELEMENT_LIST.set, name)]),
+        encodeTableMessage(this.#id, MESSAGE.deleteElements, [
+          encodeAttribute(ELEMENT_LIST.set, name),
+        ]),
       );
       await this.#commit(held.socket, flushes).catch((thrown: unknown) => {
         this.#held &&= { ...held, structure: "" };
@@ -177,7 +180,7 @@ export class FlushGuard {
     const held = this.#held;
     const socket = held?.socket ?? new RequestSocket("netfilter", netnsOf(this.#nft));
     const draft = parseTableId(this.#draft);
-    const deleteDraft = (): Buffer => encodeCommand(draft, MESSAGE.deleteTable);
+    const deleteDraft = (): Buffer => encodeTableMessage(draft, MESSAGE.deleteTable);
     try {
       const contents = await copyTable(dumpsOn(socket), draft, this.#id);
       const start = held ? this.#clear(held.table, table) : [this.#createTable()];
@@ -194,22 +197,22 @@ export class FlushGuard {
 
   #createTable(): Buffer {
     const flags = encodeAttribute(TABLE_FLAGS, encodeNumbers(OWNER_FLAG));
-    return encodeCommand(this.#id, MESSAGE.newTable, [flags], FLAG.create | FLAG.exclusive);
+    return encodeTableMessage(this.#id, MESSAGE.newTable, [flags], FLAG.create | FLAG.exclusive);
   }
 
   /** Keeps the chains that stay, because removing a hook drops the packets in every queue. */
   #clear(from: Table, to: Table): Buffer[] {
     return [
-      encodeCommand(this.#id, MESSAGE.deleteRules),
+      encodeTableMessage(this.#id, MESSAGE.deleteRules),
       ...setNames(from).map((name) =>
-        encodeCommand(this.#id, MESSAGE.deleteSet, [encodeAttribute(SET_NAME, name)]),
+        encodeTableMessage(this.#id, MESSAGE.deleteSet, [encodeAttribute(SET_NAME, name)]),
       ),
       ...from.chains.filter((chain) => !hasChain(to, chain)).map((c) => this.#deleteChain(c)),
     ];
   }
 
   #deleteChain({ name }: Chain): Buffer {
-    return encodeCommand(this.#id, MESSAGE.deleteChain, [encodeAttribute(CHAIN.name, name)]);
+    return encodeTableMessage(this.#id, MESSAGE.deleteChain, [encodeAttribute(CHAIN.name, name)]);
   }
 
   async #commit(socket: RequestSocket, commands: readonly Buffer[]): Promise<void> {
@@ -220,7 +223,7 @@ export class FlushGuard {
   /** Unlike `#release`, returns only once the table is gone. */
   async #remove(): Promise<void> {
     if (this.#held === undefined) return;
-    const deletion = encodeCommand(this.#id, MESSAGE.deleteTable);
+    const deletion = encodeTableMessage(this.#id, MESSAGE.deleteTable);
     await this.#commit(this.#held.socket, [deletion]).catch(() => undefined);
     this.#release();
   }

@@ -38,7 +38,7 @@ export interface TransactionContext {
 }
 
 /**
- * Runs the transactions on one table: over netlink if they need no compiling, and
+ * Runs the transactions on one table: over netlink if `encodeBatch` can encode them, and
  * otherwise with nft. They run one at a time, because a drift check's barrier can come at any moment.
  *
  * Before nft changes an element, it reads the interval sets of all tables, and starts again after

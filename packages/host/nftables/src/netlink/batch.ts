@@ -1,29 +1,10 @@
-/** Encodes and commits the transactions that need no compiling. */
-import {
-  encodeAddress,
-  encodeAttribute,
-  encodeNetfilterMessage,
-  FLAG,
-  type KernelError,
-  type RequestSocket,
-} from "@ringwall/netlink";
+/** Encodes and commits the transactions that do not need nft. */
+import type { KernelError, RequestSocket } from "@ringwall/netlink";
 import type { Command, Transaction } from "../table/commands.ts";
-import {
-  asTransaction,
-  CHAIN,
-  ELEMENT,
-  ELEMENT_LIST,
-  MESSAGE,
-  TABLE_ATTRIBUTE,
-  type TableId,
-} from "./messages.ts";
+import { CommandEncoder, isEncodable } from "./encode-commands.ts";
+import { asTransaction, type TableId } from "./messages.ts";
 
-const LIST_ITEM = 1;
-const DATA_VALUE = 1;
-/** A pair of IPv6 addresses has 44 bytes, and the length of the list must fit into 16 bits. */
-const ELEMENTS_PER_MESSAGE = 1024;
-
-/** A netlink message, and the command or the part of one that it encodes. */
+/** A netlink message, and the command that it is part of. */
 interface Step {
   readonly command: Command;
   readonly message: Buffer;
@@ -38,16 +19,13 @@ export interface Refusal {
   readonly command: Command | undefined;
 }
 
-/** Returns undefined unless the transaction only adds and deletes regular chains and bare addresses. */
+/** Returns undefined if any command needs nft. */
 export function encodeBatch(table: TableId, transaction: Transaction): Batch | undefined {
   if (!transaction.every(isEncodable)) return undefined;
-  const tableName = encodeAttribute(TABLE_ATTRIBUTE, table.name);
-  return transaction.flatMap(split).map((command) => {
-    const [type, ...attributes] = encodeCommand(command);
-    const flags = command.verb === "add" ? FLAG.create : 0;
-    const header = { type, flags, family: table.family };
-    return { command, message: encodeNetfilterMessage(header, [tableName, ...attributes]) };
-  });
+  const encoder = new CommandEncoder(table);
+  return transaction.flatMap((command) =>
+    encoder.encode(command).map((message) => ({ command, message })),
+  );
 }
 
 /** Returns undefined once the kernel has committed the batch. Rejects if the socket fails. */
@@ -70,44 +48,4 @@ export async function waitForPackets(socket: RequestSocket, table: TableId): Pro
   const batch = encodeBatch(table, [{ kind: "chain", verb: "delete", name: "no such chain" }]);
   const refusal = await commitBatch(socket, batch ?? []);
   if (refusal !== undefined && refusal.error.errno !== "ENOENT") throw refusal.error;
-}
-
-type Encodable = Exclude<Command, { kind: "script" }>;
-
-function isEncodable(command: Command): command is Encodable {
-  if (command.kind === "elements") return command.areAddresses;
-  return command.kind === "chain" && command.verb !== "flush";
-}
-
-function split(command: Encodable): Encodable[] {
-  if (command.kind !== "elements") return [command];
-  const { elements } = command;
-  return Array.from({ length: Math.ceil(elements.length / ELEMENTS_PER_MESSAGE) }, (_, part) => ({
-    ...command,
-    elements: elements.slice(part * ELEMENTS_PER_MESSAGE, (part + 1) * ELEMENTS_PER_MESSAGE),
-  }));
-}
-
-function encodeCommand(command: Encodable): [type: number, ...attributes: Buffer[]] {
-  const adds = command.verb === "add";
-  if (command.kind !== "elements")
-    return [
-      adds ? MESSAGE.newChain : MESSAGE.deleteChain,
-      encodeAttribute(CHAIN.name, command.name),
-    ];
-  return [
-    adds ? MESSAGE.newElements : MESSAGE.deleteElements,
-    encodeAttribute(ELEMENT_LIST.set, command.set),
-    encodeAttribute(ELEMENT_LIST.elements, command.elements.map(encodeElement)),
-  ];
-}
-
-/** Encodes an address, or a pair such as `10.0.0.1 . 10.0.0.2`. The kernel refuses a key of the wrong length. */
-function encodeElement(element: string): Buffer {
-  const encode = (address: string): Buffer => encodeAddress(address) ?? Buffer.alloc(0);
-  const key = element.includes(" ")
-    ? Buffer.concat(element.split(" . ").map(encode))
-    : encode(element);
-  const value = encodeAttribute(DATA_VALUE, key);
-  return encodeAttribute(LIST_ITEM, [encodeAttribute(ELEMENT.key, [value])]);
 }

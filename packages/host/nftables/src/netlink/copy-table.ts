@@ -3,7 +3,6 @@ import {
   type Attributes,
   attributesOf,
   encodeAttribute,
-  encodeNetfilterMessage,
   encodeNumbers,
   FLAG,
   readAttributes,
@@ -13,20 +12,20 @@ import {
 } from "@ringwall/netlink";
 import {
   CHAIN,
+  DATA,
   ELEMENT,
   ELEMENT_LIST,
+  encodeTableMessage,
   isAboutTable,
+  LIST_ITEM,
   MESSAGE,
   SET,
+  SET_CREATION,
   SET_NAME,
-  TABLE_ATTRIBUTE,
   type TableId,
 } from "./messages.ts";
 import type { Dump } from "./requests.ts";
 
-const SET_ID = 10;
-const LIST_ITEM = 1;
-const DATA_VALUE = 1;
 const ELEMENTS_PER_MESSAGE = 512;
 
 /** The attributes that define each kind of object. The others are handles and statistics. */
@@ -39,17 +38,6 @@ const COPIED = {
   rule: [2, 4, 7],
 } as const;
 
-/** Encodes a command for a table. */
-export function encodeCommand(
-  { family, name }: TableId,
-  type: number,
-  attributes: readonly Buffer[] = [],
-  flags = 0,
-): Buffer {
-  const table = encodeAttribute(TABLE_ATTRIBUTE, name);
-  return encodeNetfilterMessage({ type, flags, family }, [table, ...attributes]);
-}
-
 /** Returns the commands that add the chains, sets and rules of `from` to `to`. Chains that exist there stay. */
 export async function copyTable(dump: Dump, from: TableId, to: TableId): Promise<Buffer[]> {
   const list = async (type: number, ...names: string[]): Promise<Attributes[]> =>
@@ -57,12 +45,12 @@ export async function copyTable(dump: Dump, from: TableId, to: TableId): Promise
       .filter((message) => isAboutTable(message, from))
       .map((message) => attributesOf(message));
   const add = (type: number, attributes: readonly Buffer[]): Buffer =>
-    encodeCommand(to, type, attributes, FLAG.create | FLAG.append);
+    encodeTableMessage(to, type, attributes, FLAG.create | FLAG.append);
   const chains = await list(MESSAGE.getChains);
   const commands = chains.map((chain) => add(MESSAGE.newChain, pick(chain, COPIED.chain)));
   for (const [index, set] of (await list(MESSAGE.getSets)).entries()) {
     const name = readString(set[SET_NAME]);
-    const id = encodeAttribute(SET_ID, encodeNumbers(index + 1));
+    const id = encodeAttribute(SET_CREATION.id, encodeNumbers(index + 1));
     commands.push(add(MESSAGE.newSet, [...pick(set, COPIED.set), id]));
     const elements = (await list(MESSAGE.getElements, name))
       .flatMap((part) => readList(part[ELEMENT_LIST.elements]))
@@ -90,7 +78,7 @@ function pick(attributes: Attributes, types: readonly number[]): Buffer[] {
 /** The kernel expects intervals as nft sends them: ascending, and the end of one before the start of the next. */
 function compareElements(one: Attributes, other: Attributes): number {
   const keyOf = (element: Attributes): Buffer =>
-    readAttributes(element[ELEMENT.key])[DATA_VALUE] ?? Buffer.alloc(0);
+    readAttributes(element[ELEMENT.key])[DATA.value] ?? Buffer.alloc(0);
   return (
     keyOf(one).compare(keyOf(other)) ||
     readNumber(other[ELEMENT.flags]) - readNumber(one[ELEMENT.flags])

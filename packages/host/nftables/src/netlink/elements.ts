@@ -11,17 +11,19 @@ import {
   readString,
 } from "@ringwall/netlink";
 import { forEachYielding } from "../table/for-each-yielding.ts";
-import { ELEMENT, ELEMENT_LIST, readComment, readPackets, serialize } from "./messages.ts";
+import {
+  ELEMENT,
+  ELEMENT_LIST,
+  readComment,
+  readPackets,
+  serialize,
+  VERDICT_CODE,
+} from "./messages.ts";
 
 const INTERVAL_END = 1;
-const VERDICTS: Readonly<Record<number, string>> = {
-  0: "drop",
-  1: "accept",
-  [-1]: "continue",
-  [-3]: "jump",
-  [-4]: "goto",
-  [-5]: "return",
-};
+const VERDICTS = new Map<number, string>(
+  Object.entries(VERDICT_CODE).map(([name, code]) => [code, name]),
+);
 
 interface Field {
   readonly bytes: number;
@@ -131,7 +133,7 @@ function decodeData(data: Buffer): unknown {
   const [, value, verdict] = readAttributes(data);
   if (verdict === undefined) return value?.toString("hex");
   const [, code, chain] = readAttributes(verdict);
-  const name = VERDICTS[readNumber(code) | 0] ?? "unknown";
+  const name = VERDICTS.get(readNumber(code) | 0) ?? "unknown";
   return { [name]: chain === undefined ? null : { target: readString(chain) } };
 }
 

@@ -57,7 +57,22 @@ export const SET_FLAG = {
   dynamic: 0x20,
   concatenated: 0x80,
 } as const;
-export const ELEMENT_LIST = { set: 2, elements: 3 } as const;
+/** The attributes of a set that are no part of its declaration. */
+export const SET_CREATION = { id: 10, userData: 13 } as const;
+/** nft's numbers for data types, from its include/datatype.h. */
+export const KEY_TYPE = { ipv4: 7, ipv6: 8, port: 13, icmpType: 14, icmpv6Type: 29 } as const;
+export const RULE = { chain: 2, expressions: 4, userData: 7 } as const;
+export const LIST_ITEM = 1;
+export const DATA = { value: 1, verdict: 2 } as const;
+export const VERDICT_CODE = {
+  drop: 0,
+  accept: 1,
+  continue: -1,
+  jump: -3,
+  goto: -4,
+  return: -5,
+} as const;
+export const ELEMENT_LIST = { set: 2, elements: 3, setId: 4 } as const;
 export const ELEMENT = {
   key: 1,
   data: 2,
@@ -92,6 +107,17 @@ export function encodeDump(type: number, family: number, names: readonly string[
   return encodeNetfilterMessage({ type, flags: FLAG.dump, family }, attributes);
 }
 
+/** Encodes a command for a table. */
+export function encodeTableMessage(
+  { family, name }: TableId,
+  type: number,
+  attributes: readonly Buffer[] = [],
+  flags = 0,
+): Buffer {
+  const table = encodeAttribute(TABLE_ATTRIBUTE, name);
+  return encodeNetfilterMessage({ type, flags, family }, [table, ...attributes]);
+}
+
 /** Makes commands one transaction. It must be sent in one datagram, and alone. */
 export function asTransaction(commands: readonly Buffer[]): Buffer[] {
   const mark = (type: number) => encodeNetfilterMessage({ type, resource: NFTABLES_SUBSYSTEM });
@@ -107,6 +133,17 @@ export function isAboutTable(message: Buffer, { family, name }: TableId): boolea
   return (
     message[HEADER_BYTES] === family && readString(attributesOf(message)[TABLE_ATTRIBUTE]) === name
   );
+}
+
+/** Encodes one record of user data. */
+export function encodeUserData(type: number, ...parts: readonly Buffer[]): Buffer {
+  const value = Buffer.concat(parts);
+  return Buffer.concat([Buffer.of(type, value.length), value]);
+}
+
+/** Returns the user data of a rule with this comment. */
+export function encodeComment(comment: string): Buffer {
+  return encodeUserData(0, Buffer.from(`${comment}\0`));
 }
 
 /** Finds the comment in the user data of a rule or an element: records of type, length and value. */

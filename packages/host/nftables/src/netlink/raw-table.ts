@@ -13,9 +13,8 @@ import { isSignatureChain } from "../driver/signatures.ts";
 import { forEachYielding } from "../table/for-each-yielding.ts";
 import { type LiveRule, type LiveTable, TWIN_COMMENT } from "../table/live-table.ts";
 import { BODY_CHAIN } from "../table/table.ts";
-import { CHAIN, readComment, readPackets, SET, SET_FLAG, serialize } from "./messages.ts";
+import { CHAIN, RULE, readComment, readPackets, SET, SET_FLAG, serialize } from "./messages.ts";
 
-const RULE = { chain: 2, expressions: 4, userData: 7 } as const;
 const LOOKUP = { source: 2, destination: 3, flags: 5 } as const;
 const { handle: _, ...SET_DECLARATION } = SET;
 

@@ -2,7 +2,7 @@
 import { RuleAction } from "@ringwall/wire";
 import {
   type Command,
-  changeElements,
+  changeBindings,
   scriptCommands,
   type Transaction,
 } from "../table/commands.ts";
@@ -141,13 +141,11 @@ function bindingCommands(from: Table, to: Table): Record<"bind" | "unbind", Comm
     const { name, entries } = set;
     const former = from.bindingSets?.find((each) => each.name === name)?.entries;
     if (former === entries) continue;
-    const changed = [...entries].filter(([key, rest]) => former?.get(key) !== rest);
-    const replaced = changed.map(([key]) => key).filter((key) => former?.has(key));
-    const added = changed.map((entry) => entry.join(" "));
+    const changed = [...entries.keys()].filter((key) => former?.get(key) !== entries.get(key));
+    const replaced = changed.filter((key) => former?.has(key));
     const gone = [...(former?.keys() ?? [])].filter((key) => !entries.has(key));
-    bind.push(...changeElements("delete", set, replaced));
-    bind.push(...changeElements("add", set, added));
-    unbind.push(...changeElements("delete", set, gone));
+    bind.push(...changeBindings("delete", set, replaced), ...changeBindings("add", set, changed));
+    unbind.push(...changeBindings("delete", set, gone));
   }
   return { bind, unbind };
 }
@@ -215,15 +213,21 @@ function structureSteps(from: Table, to: Table, rebinds: boolean): StructureStep
       ({ interval, action = RuleAction.ALLOW }) => interval || action !== RuleAction.ALLOW,
     );
   const adds = created.length + dynamicSets.length + chains.length > 0;
-  const prepare = isStaged && adds ? scriptCommands(tableScript(added)) : [];
+  const prepare = isStaged && adds ? declare(added) : [];
   if (live.length === 0) return { prepare, rewrite: [], cleanUp: remove, created, written };
   // Changed chains are flushed before anything they reference is deleted, and refilled last.
   const rewrite = [
     ...live.filter((chain) => oldChains.has(chain.name)).map(flush),
     ...(rebinds ? [] : remove),
-    ...scriptCommands(
-      tableScript(isStaged ? { name, chains: live } : { ...added, chains: written }),
-    ),
+    ...declare(isStaged ? { name, chains: live } : { ...added, chains: written }),
   ];
   return { prepare, rewrite, cleanUp: rebinds ? remove : [], created, written };
+}
+
+/** Returns the command that adds some parts to a table. Sets go over netlink only together with typed chains. */
+function declare(parts: Pick<Table, "name" | "chains"> & Partial<Table>): Command[] {
+  const { addressSets = [], dynamicSets = [], chains } = parts;
+  return dynamicSets.length > 0 || chains.length === 0
+    ? scriptCommands(tableScript(parts))
+    : [{ kind: "declarations", addressSets, chains }];
 }

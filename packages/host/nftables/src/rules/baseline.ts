@@ -1,4 +1,5 @@
 import { Protocol } from "@ringwall/wire";
+import { formatPortRange } from "../table/rule.ts";
 import type { Chain } from "../table/table.ts";
 import {
   type AlwaysAccept,
@@ -12,7 +13,6 @@ import {
 import { EVALUATED_CONNECTION_RULES, SENT_CONNECTION_RULES, TO_GUEST } from "./conntrack-labels.ts";
 import { checkPort, inexpressible } from "./inexpressible.ts";
 import { FORWARDED_BY_IPVS } from "./ipvs.ts";
-import { formatPortRange } from "./port-cover.ts";
 import { dialledProtocolMatches, joinRule } from "./protocol-match.ts";
 
 export type { AlwaysAccept };

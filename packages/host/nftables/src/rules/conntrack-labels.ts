@@ -1,3 +1,5 @@
+import { formatRule, formatTerms, type Rule } from "../table/rule.ts";
+
 /**
  * Conntrack label bits. They are the highest of the kernel's 128, because other software uses the
  * lowest.
@@ -57,7 +59,8 @@ export interface ConntrackLabel {
 }
 
 function label(bit: number): ConntrackLabel {
-  return { bit, match: `ct label ${bit}`, set: `ct label set ${bit}` };
+  const format = (kind: "label" | "set label") => formatTerms([{ kind, bit }]);
+  return { bit, match: format("label"), set: format("set label") };
 }
 
 /** The labels of connections that the host's rules have evaluated, by direction. */
@@ -147,14 +150,37 @@ export const SET_EVALUATED_LABEL = `ct label set ${LABELS.evaluated}`;
  * packet is dropped. `ct state new` is not enough: a connection that predates the table can still
  * be in that state, and ICMP errors from its peer are attributed to its entry.
  */
+export function typedConnectionRules(
+  { bit }: ConntrackLabel,
+  comment: string,
+): readonly [begins: Rule, established: Rule] {
+  return [
+    {
+      terms: [
+        { kind: "connection", is: "unconfirmed" },
+        { kind: "set label", bit },
+      ],
+      comment: "begins",
+    },
+    {
+      terms: [
+        { kind: "connection", is: "established" },
+        { kind: "label", bit },
+        { kind: "counter" },
+        { kind: "accept" },
+      ],
+      comment,
+    },
+  ];
+}
+
+/** Returns `typedConnectionRules` in nft's syntax. */
 export function connectionRules(
-  { match, set }: ConntrackLabel,
+  label: ConntrackLabel,
   comment: string,
 ): readonly [begins: string, established: string] {
-  return [
-    `ct status & confirmed == 0 ${set} comment "begins"`,
-    `ct state established,related ${match} counter accept comment "${comment}"`,
-  ];
+  const [begins, established] = typedConnectionRules(label, comment);
+  return [formatRule(begins), formatRule(established)];
 }
 
 /** The `connectionRules` for connections to this host. */

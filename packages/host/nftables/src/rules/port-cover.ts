@@ -1,4 +1,5 @@
 import type { PortProtocolName, ProtocolPorts } from "@ringwall/wire";
+import { formatTerms, type PortRange, type Term } from "../table/rule.ts";
 import { checkPort, inexpressible } from "./inexpressible.ts";
 import { PORT_L4 } from "./l4-protocol.ts";
 
@@ -9,7 +10,7 @@ import { PORT_L4 } from "./l4-protocol.ts";
 const RANGES_PER_MATCH = 32;
 
 /**
- * Returns the nft match for a rule's ports, such as `tcp dport { 80, 443 }`. Overlapping and
+ * Returns the match for a rule's ports, such as `tcp dport { 80, 443 }`. Overlapping and
  * adjacent ranges are merged, and a rule for all ports matches on the protocol alone. Throws
  * AgentError `policy-not-expressible` for a port above 65535 or an inverted range.
  */
@@ -17,14 +18,13 @@ export function portMatch(
   protocol: PortProtocolName,
   ports: ProtocolPorts["ports"],
   ruleId: string,
-): string {
+): Term {
   const ranges = mergePortRanges(ports, ruleId);
   const [only] = ranges;
   if (only === undefined || (only.start === 0 && only.end === 65_535)) {
-    return `meta l4proto ${PORT_L4[protocol]}`;
+    return { kind: "protocol", number: PORT_L4[protocol] };
   }
-  const texts = ranges.map(({ start, end }) => formatPortRange(start, end));
-  return `${protocol} dport ${texts.length === 1 ? texts[0] : `{ ${texts.join(", ")} }`}`;
+  return { kind: "ports", protocol, ranges };
 }
 
 /** True if `portMatch` would match these ports with an interval set. */
@@ -37,40 +37,47 @@ export function isListWithRange(ports: ProtocolPorts["ports"], ruleId: string): 
  * Like `portMatch`, but compares `field` without a set. Returns alternatives, each of which matches
  * one span from its first port to its last and excludes the gaps.
  */
-export function comparedPortMatches(
+export function comparedPortTerms(
   protocol: PortProtocolName,
   field: string,
   ports: ProtocolPorts["ports"],
   ruleId: string,
-): readonly string[] {
-  const ofProtocol = `meta l4proto ${PORT_L4[protocol]}`;
+): readonly (readonly Term[])[] {
+  const ofProtocol: Term = { kind: "protocol", number: PORT_L4[protocol] };
   const ranges = mergePortRanges(ports, ruleId);
   const [only] = ranges;
-  if (only === undefined || (only.start === 0 && only.end === 65_535)) return [ofProtocol];
-  const matches: string[] = [];
+  if (only === undefined || (only.start === 0 && only.end === 65_535)) return [[ofProtocol]];
+  const matches: Term[][] = [];
   for (let at = 0; at < ranges.length; at += RANGES_PER_MATCH) {
     const [first = only, ...more] = ranges.slice(at, at + RANGES_PER_MATCH);
     let { end } = first;
-    let gaps = "";
+    const gaps: Term[] = [];
     for (const next of more) {
-      gaps += ` ${field} != ${formatPortRange(end + 1, next.start - 1)}`;
+      const range = { start: end + 1, end: next.start - 1 };
+      gaps.push({ kind: "port", field, range, isNegated: true });
       end = next.end;
     }
-    matches.push(`${ofProtocol} ${field} ${formatPortRange(first.start, end)}${gaps}`);
+    matches.push([
+      ofProtocol,
+      { kind: "port", field, range: { start: first.start, end } },
+      ...gaps,
+    ]);
   }
   return matches;
 }
 
-/** Formats a port range in nft syntax. */
-export function formatPortRange(start: number, end: number): string {
-  return start === end ? `${start}` : `${start}-${end}`;
+/** Returns `comparedPortTerms` in nft's syntax. */
+export function comparedPortMatches(
+  ...args: Parameters<typeof comparedPortTerms>
+): readonly string[] {
+  return comparedPortTerms(...args).map(formatTerms);
 }
 
 /** Merges port ranges into disjoint, ascending ranges. */
 export function mergePortRanges(
   ports: ProtocolPorts["ports"],
   ruleId: string,
-): readonly { readonly start: number; readonly end: number }[] {
+): readonly PortRange[] {
   const merged: { start: number; end: number }[] = [];
   for (const { start, end } of [...ports].sort((a, b) => a.start - b.start)) {
     if (checkPort(start) > checkPort(end)) {

@@ -1,5 +1,6 @@
 /** The model of an nftables table. A layout builds one, and `TableDriver` keeps it in the kernel. */
 import type { BodyDigest, RuleAction, RuleTier } from "@ringwall/wire";
+import { formatRule, type Rule } from "./rule.ts";
 import type { SetElements } from "./set-elements.ts";
 
 /** Name prefix of an empty chain whose suffix is the digest of the installed policy body. */
@@ -35,6 +36,12 @@ export interface BindingSet {
   read(listed: unknown): [key: string, rest: string][];
 }
 
+/** A `BindingSet` that leads each key to a chain. */
+export interface VerdictMap extends BindingSet {
+  readonly key: "ip saddr" | "ip6 saddr" | "meta mark";
+  readonly targets: ReadonlyMap<string, string>;
+}
+
 /** A chain with its rules in order. */
 export interface Chain {
   readonly name: string;
@@ -51,7 +58,7 @@ export interface Table {
   readonly body?: BodyDigest;
   readonly addressSets: readonly AddressSet[];
   readonly dynamicSets: readonly DynamicSet[];
-  readonly bindingSets?: readonly BindingSet[];
+  readonly bindingSets?: readonly (BindingSet | VerdictMap)[];
   readonly chains: readonly Chain[];
   /** True if every packet is matched against the address sets in their order. */
   readonly hasOrderedSets?: boolean;
@@ -113,4 +120,19 @@ export function baseChain(
 /** Returns a chain without a hook. */
 export function regularChain(name: string, rules: readonly string[]): Chain {
   return { name, hook: "", rules };
+}
+
+/** Keyed by the formatted rules, so that a copy of a chain with other rules has no typed ones. */
+const typedRules = new WeakMap<Chain["rules"], readonly Rule[]>();
+
+/** Returns a chain without a hook, which an update can write without nft. */
+export function typedChain(name: string, rules: readonly Rule[]): Chain {
+  const chain = regularChain(name, rules.map(formatRule));
+  typedRules.set(chain.rules, rules);
+  return chain;
+}
+
+/** Returns the rules from which `typedChain` has made this chain, if it has. */
+export function typedRulesOf({ hook, rules }: Chain): readonly Rule[] | undefined {
+  return hook === "" ? typedRules.get(rules) : undefined;
 }

@@ -74,7 +74,7 @@ export const CALLS = {
   "token.create": people(identity.CreateTokenRequestSchema, identity.CreateTokenResponseSchema),
   "token.list": people(identity.ListTokensRequestSchema, identity.ListTokensResponseSchema),
   "token.revoke": people(identity.RevokeTokenRequestSchema, identity.RevokeTokenResponseSchema),
-  "version.claim": services(rendering.ClaimRequestSchema, rendering.ClaimResponseSchema),
+  "version.claim.settle": services(rendering.ClaimRequestSchema, rendering.ClaimResponseSchema),
   "version.watch": people(status.WatchVersionsRequestSchema, registry.WatchResponseSchema),
   "workload.admit": people(
     registry.AdmitWorkloadRequestSchema,

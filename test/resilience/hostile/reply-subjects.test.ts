@@ -14,7 +14,7 @@ const INTERNAL = [
   "rw.internal.batch.want",
   "rw.internal.content.want",
   "rw.internal.pod.review",
-  "rw.internal.version.claim",
+  "rw.internal.version.claim.settle",
   "rw.internal.workload.deregister.0",
   "rw.internal.workload.enforced.0",
   "rw.internal.workload.enrol.0",

@@ -30,7 +30,7 @@ const PUBLISHERS: Readonly<Record<string, readonly RoleName[]>> = {
   "rw.internal.workload.deregister.7": ["registrar", "admin"],
   "rw.internal.workload.enrol.7": ["registrar", "admin"],
   "rw.internal.workload.enforced.7": ["renderer", "agent-gateway", "admin"],
-  "rw.internal.version.claim": ["agent-gateway", "admin"],
+  "rw.internal.version.claim.settle": ["agent-gateway", "admin"],
   "rw.internal.flow.store.7": ["agent-gateway", "admin"],
   "rw.internal.flow.check": ["version-keeper", "admin"],
   "rw.flow.7.web-1.20000": ["flow-keeper", "admin"],

@@ -105,7 +105,7 @@ export const OPERATIONS = {
   "host.recall": row("internal", "version-keeper", "write"),
   "plane.held": row("internal", "version-keeper", "read"),
   "pod.review": row("internal", "registrar", "read"),
-  "version.claim": row("internal", "version-keeper", "write"),
+  "version.claim.settle": row("internal", "version-keeper", "write"),
   "workload.enforced": row("internal", "registrar", "write", "partitioned"),
   "workload.enrol": row("internal", "registrar", "write", "partitioned"),
   "workload.presence": row("internal", "registrar", "write", "partitioned"),

@@ -15,7 +15,7 @@ it("each role's NATS permissions change only on purpose", () => {
     {
       "admin": "77cec70777d3",
       "agent": "ac185a092d68",
-      "agent-gateway": "20d17d41ecb4",
+      "agent-gateway": "0d36b415e02c",
       "author": "eb57148b719f",
       "backup": "d4e418e132bc",
       "flow-keeper": "e654e60ca58a",
@@ -27,7 +27,7 @@ it("each role's NATS permissions change only on purpose", () => {
       "relay": "a4d15db4c7a7",
       "renderer": "7166ba76ee6f",
       "scoped-author": "946248c707d1",
-      "version-keeper": "dc4ec9a22154",
+      "version-keeper": "7e6c38029576",
       "viewer": "b80e3654c69a",
     }
   `);

@@ -118,7 +118,7 @@ export function roles(prefix: string) {
       ],
       [
         ...calls("config.*", "policy.*", "audit.*"),
-        ...internal("version.claim", "host.*", "plane.held", "instance.version-keeper.*"),
+        ...internal("version.claim.*", "host.*", "plane.held", "instance.version-keeper.*"),
       ],
     ),
     "agent-gateway": service(
@@ -127,7 +127,7 @@ export function roles(prefix: string) {
         `${prefix}.gateway.session`,
         `${prefix}.lease`,
         `$KV.${prefix}-STATUS.>`,
-        ...internal("workload.report.*", "agent.join", "version.claim"),
+        ...internal("workload.report.*", "agent.join", "version.claim.*"),
         ...internal("workload.enforced.*", "content.want", "plane.held", "flow.store.*"),
         ...reads("CONFIG", "REGISTRY", "RENDERED", "CONTENT", "VERSIONS", "CHECKPOINTS", "STATUS"),
       ],

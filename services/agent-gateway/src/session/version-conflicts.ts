@@ -81,7 +81,7 @@ export class VersionConflicts {
       digest: digest === "" ? new Uint8Array(32) : fromHex(digest),
       ...(sync.inputs && { inputs: sync.inputs }),
     };
-    const answer = yield* attempt(callService(names, "version.claim", claim));
+    const answer = yield* attempt(callService(names, "version.claim.settle", claim));
     if (answer instanceof EffectFailed) return failure("no version-keeper responded");
     const { error, moved } = answer;
     const result = error === undefined ? (moved ? "moved" : "fits") : "refused";

@@ -108,7 +108,7 @@ export class LogWriter {
     const unreadable = () => outbox.count("ringwall_claims_malformed_total");
     this.#claims = new Operations({ names, context: tasks, unreadable });
     // The reply is sent once the conflict is resolved.
-    this.#claims.addDirect("version.claim", (request, reply) => {
+    this.#claims.addDirect("version.claim.settle", (request, reply) => {
       this.#conflicts.add(request, reply);
       this.wake();
     });

@@ -8,7 +8,7 @@ const MAX_PENDING = 4_096;
 /** Maximum conflicts resolved in one record. */
 const CONFLICTS_PER_RECORD = 500;
 
-type Reply = (response: CallResponseInit<"version.claim">) => void;
+type Reply = (response: CallResponseInit<"version.claim.settle">) => void;
 
 interface Waiting {
   readonly request: ClaimRequest;

@@ -227,7 +227,7 @@ describe("version assignment", () => {
         digest: other,
         inputs: inputsAt(inputs, revision),
       });
-      const subject = rig.bus.names.internal("version.claim");
+      const subject = rig.bus.names.internal("version.claim.settle");
       const payload = toBinary(ClaimRequestSchema, request);
       const answer = await rig.bus.nc.request(subject, payload, { timeout: 5_000 });
       return fromBinary(ClaimResponseSchema, answer.data);

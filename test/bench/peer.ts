@@ -8,6 +8,10 @@
  * - `all`: a rule changes for all workloads
  * - `idle`: a minute without changes
  * - `minute`: twelve `peer20` changes a minute
+ * - `deny`: a peer joins or leaves a set that all workloads deny
+ * - `outbound`: an outbound rule for all workloads gets another port
+ *
+ * The rules of `deny` and `outbound` are added together, after the other cases are measured.
  *
  * Each change is first made PEER_WARM_UP times (default 30; 0 measures a cold start). Then, in each of
  * PEER_ROUNDS rounds (default 15), the systems take turns to make a batch of PEER_BATCH changes, 0.3 s apart.
@@ -27,7 +31,7 @@
  * PEER_N sets the number of guests (default 1,000, at least 200), PEER_HOSTS that of hosts (default 10, at most
  * 20), and PEER_CHANGES the cases. PEER_OVN=0 leaves out OVN. RINGWALL_BENCH_SYNCED=1 makes NATS
  * sync every write, and RINGWALL_BENCH_PROFILE names a directory for profiles of all that follows the
- * warm-up, whose figures then include the profiler.
+ * first warm-up, whose figures then include the profiler.
  */
 import { spawn } from "node:child_process";
 import { once } from "node:events";

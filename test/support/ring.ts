@@ -7,13 +7,37 @@ export const APP = 20;
 const MONITORED = 1000;
 /** The distance between the workloads that join a set in turn. It is coprime to round sizes. */
 const STRIDE = 7;
+/** The rounds before the first, which give each set its first two members. */
+const FIRST_JOINS = [-4, -2];
 /** The network that every workload allows. */
-export const SHARED_NETWORK = "10.250.0.0/16";
+const SHARED_NETWORK = "10.250.0.0/16";
+/** The port of a rule for all workloads, before the first round changes it. */
+const FIRST_PORT = 9199;
+const EVERYBODY = { fleet: ["all"] };
 
-/** What one round changes: a workload's labels, or the port of a rule for all workloads or none. */
-export type Edit =
-  | { readonly kind: "relabel"; readonly before: Reported; readonly after: Reported }
-  | { readonly kind: "port"; readonly scope: "all" | "none"; readonly port: number };
+/** Gives a workload other labels. */
+export interface Relabel {
+  readonly kind: "relabel";
+  readonly before: Reported;
+  readonly after: Reported;
+}
+
+/** Changes the port of an inbound rule for all workloads or none, or of the outbound rule. */
+export interface PortEdit {
+  readonly kind: "port";
+  readonly scope: "all" | "none" | "outbound";
+  readonly port: number;
+}
+
+/** Labels some workloads, and then adds rulesets for all workloads. */
+export interface Extension {
+  readonly kind: "extend";
+  readonly labelled: readonly Reported[];
+  readonly rulesets: readonly Document[];
+}
+
+/** One change of the fleet. */
+export type Edit = Relabel | PortEdit | Extension;
 
 /** A repeatable change. No round restores an earlier state, whose content would be stored already. */
 export interface Change {
@@ -39,14 +63,14 @@ export class Ring {
   readonly #relabelled = new Map<number, Reported>();
   readonly #nextClient = this.#rotate(7 * APP + 3, "client", "app-0");
   readonly #nextMonitor = this.#rotate(2 * APP + 1, "role", "monitor");
+  readonly #nextBlocked = this.#rotate(5 * APP + 5, "blocked", "yes");
   #lastMoved = -1;
 
   constructor(size: number, hosts: number) {
     this.#size = size;
     this.#hosts = hosts;
     this.#apps = Math.max(3, Math.floor(size / APP));
-    // Each set starts with two members.
-    for (const round of [-4, -2]) {
+    for (const round of FIRST_JOINS) {
       this.#nextClient(round);
       this.#nextMonitor(round);
     }
@@ -64,33 +88,45 @@ export class Ring {
 
   tree(): readonly Document[] {
     const monitors = [rule("in", [{ workloads: { role: ["monitor"] } }], 9100)];
-    const enforced = { kind: "Inventory", selector: { fleet: ["all"] }, mode: "enforced" };
+    const enforced = { kind: "Inventory", selector: EVERYBODY, mode: "enforced" };
     return [
       ...Array.from({ length: this.#apps }, (_, app) => this.#application(app)),
       ruleset("monitor", { shared: ["yes"] }, monitors),
-      forEverybody(9199),
+      forEverybody(FIRST_PORT),
       document("inventory", "enforced", enforced),
     ];
   }
 
   /** The changes by name. */
   changes(): ReadonlyMap<string, RingChange> {
-    const change = (affected: number, edit: RingChange["edit"]): RingChange => ({
-      affected,
-      edit,
-      make: (operator, round) => makeEdit(operator, edit(round)),
-    });
     return new Map([
-      ["noop", change(0, (round) => ({ kind: "port", scope: "none", port: portOf(round) }))],
+      ["noop", change(0, nextPort("none"))],
       ["peer20", change(APP, this.#nextClient)],
       ["peer1000", change(Math.min(this.#size, MONITORED), this.#nextMonitor)],
       ["move", change(4 * APP + 1, (round) => this.#move(round))],
-      ["all", change(this.#size, (round) => ({ kind: "port", scope: "all", port: portOf(round) }))],
+      ["all", change(this.#size, nextPort("all"))],
+    ]);
+  }
+
+  /** Gives every workload a deny rule and an outbound rule. Call it at most once. */
+  extend(): Extension {
+    const labelled = FIRST_JOINS.map((round) => this.#nextBlocked(round).after);
+    const deny = { ...rule("blocked", [{ workloads: { blocked: ["yes"] } }], 443), action: "deny" };
+    const denial = { kind: "Ruleset", tier: "admin", scope: EVERYBODY, rules: [deny] };
+    const rulesets = [document("ruleset", "blocked", denial), outbound(FIRST_PORT)];
+    return { kind: "extend", labelled, rulesets };
+  }
+
+  /** The changes that need the rules of `extend`, by name. */
+  extendedChanges(): ReadonlyMap<string, RingChange> {
+    return new Map([
+      ["deny", change(this.#size, this.#nextBlocked)],
+      ["outbound", change(this.#size, nextPort("outbound"))],
     ]);
   }
 
   /** In even rounds a third workload gets the label. In odd ones, the oldest of the three loses it. */
-  #rotate(first: number, key: string, value: string): RingChange["edit"] {
+  #rotate(first: number, key: string, value: string): (round: number) => Relabel {
     return (round) => {
       const isJoining = round % 2 === 0;
       const turn = Math.floor(round / 2) + (isJoining ? 2 : 0);
@@ -112,7 +148,7 @@ export class Ring {
     return this.#relabel(this.#lastMoved, "app", to);
   }
 
-  #relabel(index: number, key: string, value: string | undefined): Edit {
+  #relabel(index: number, key: string, value: string | undefined): Relabel {
     const before = this.#workload(index);
     const { [key]: _replaced, ...others } = before.labels;
     const after = { ...before, labels: value === undefined ? others : { ...others, [key]: value } };
@@ -145,15 +181,29 @@ export class Ring {
 }
 
 /** Makes an edit in Ringwall. */
-export function makeEdit(operator: Operator, edit: Edit): Promise<void> {
-  if (edit.kind === "relabel") return operator.report(edit.after);
-  const ruleset = edit.scope === "all" ? forEverybody(edit.port) : forNobody(edit.port);
-  return operator.commit([ruleset], `port ${edit.port} for ${edit.scope}`);
+export async function makeEdit(operator: Operator, edit: Edit): Promise<void> {
+  switch (edit.kind) {
+    case "relabel":
+      return operator.report(edit.after);
+    case "port":
+      return operator.commit([rulesetAfter(edit)], `port ${edit.port} for ${edit.scope}`);
+    case "extend":
+      await operator.reportAll(edit.labelled);
+      return operator.commit(edit.rulesets, "more rulesets");
+  }
 }
 
-/** The port that a round of `all` opens. */
-function portOf(round: number): number {
-  return 9200 + round;
+/** Returns the ruleset that a change of a port commits. */
+export function rulesetAfter({ scope, port }: PortEdit): Document {
+  return { all: forEverybody, none: forNobody, outbound }[scope](port);
+}
+
+function change(affected: number, edit: RingChange["edit"]): RingChange {
+  return { affected, edit, make: (operator, round) => makeEdit(operator, edit(round)) };
+}
+
+function nextPort(scope: PortEdit["scope"]): RingChange["edit"] {
+  return (round) => ({ kind: "port", scope, port: FIRST_PORT + 1 + round });
 }
 
 function hostId(index: number): string {
@@ -165,11 +215,17 @@ function addressOf(index: number): string {
 }
 
 function forEverybody(port: number): Document {
-  return ruleset("every", { fleet: ["all"] }, [rule("in", [{ cidr: SHARED_NETWORK }], port)]);
+  return ruleset("every", EVERYBODY, [rule("in", [{ cidr: SHARED_NETWORK }], port)]);
 }
 
 function forNobody(port: number): Document {
   return ruleset("unused", { fleet: ["none"] }, [rule("in", [{ cidr: SHARED_NETWORK }], port)]);
+}
+
+/** Lets every workload call one application, and denies its other outbound connections. */
+function outbound(port: number): Document {
+  const rules = [rule("out", [{ workloads: { app: ["app-1"] } }], port)];
+  return document("ruleset", "outbound", { kind: "Ruleset", scope: EVERYBODY, outbound: rules });
 }
 
 export function ruleset(name: string, scope: object, rules: readonly object[]): Document {

@@ -49,7 +49,7 @@ export async function startOvn(
       sequence += 1;
       const mark = { op: "update", table: "NB_Global", where: [], row: { nb_cfg: sequence } };
       const sinceMs = performance.now();
-      await north.transact(...editFleet(edit, ports), mark);
+      await north.transact(...editFleet(ring, edit, ports), mark);
       await north.until("NB_Global", { hv_cfg: sequence });
       return performance.now() - sinceMs;
     },

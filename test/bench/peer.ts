@@ -25,8 +25,11 @@
  * because an agent lists a changing table once in five minutes).
  *
  * `centralCpu` is that of the control plane with its store, and `hostsCpu` that of all hosts. Lines with
- * `ratio` divide one system's figures by another's within each round. RINGWALL_BENCH_BASELINE names another
- * checkout, which then takes part in the same rounds, with its own control plane and hosts.
+ * `ratio` divide one system's figures by another's within each round.
+ *
+ * RINGWALL_BENCH_BASELINE is `93a5d54f` for the previous release, or the path of another checkout with its
+ * dependencies installed. It takes part in the same rounds, with its own control plane and hosts. Both
+ * builds run as bundles.
  *
  * PEER_N sets the number of guests (default 1,000, at least 200), PEER_HOSTS that of hosts (default 10, at most
  * 20), and PEER_CHANGES the cases. PEER_OVN=0 leaves out OVN. RINGWALL_BENCH_SYNCED=1 makes NATS
@@ -39,6 +42,7 @@ import { join } from "node:path";
 import { inNetns, Netlab } from "@ringwall/devenv";
 import { Ring } from "../support/ring.ts";
 import { reportMachine } from "./harness.ts";
+import { bundleBuilds } from "./peer/builds.ts";
 import { addHosts, HOSTS, IS_WITH_OVN, SIZE } from "./peer/network.ts";
 import { fetchOvn } from "./peer/ovn/programs.ts";
 
@@ -46,9 +50,12 @@ import { fetchOvn } from "./peer/ovn/programs.ts";
 export async function bench(): Promise<void> {
   reportMachine("peer");
   if (IS_WITH_OVN) fetchOvn();
+  await using cleanup = new AsyncDisposableStack();
+  const builds = await bundleBuilds(cleanup);
   await using lab = await Netlab.open();
-  const namespaces = await addHosts(lab, new Ring(SIZE, HOSTS));
-  const rounds = [process.execPath, join(import.meta.dirname, "peer", "rounds.ts"), ...namespaces];
+  const namespaces = await addHosts(lab, new Ring(SIZE, HOSTS), builds.length);
+  const main = join(import.meta.dirname, "peer", "rounds.ts");
+  const rounds = [process.execPath, main, JSON.stringify(builds), ...namespaces];
   const [command = "ip", ...args] = inNetns(lab.switchNetns, rounds);
   const [code] = await once(spawn(command, args, { stdio: "inherit" }), "exit");
   if (code !== 0) throw new Error("the benchmark failed");

@@ -4,11 +4,13 @@ import { setTimeout } from "node:timers/promises";
 import { api, connectBus } from "@ringwall/bus";
 import { inNetns, runTool } from "@ringwall/devenv";
 import { accessTo, eventually, type NatsServer, startNats } from "@ringwall/testkit";
+import { loadReleased } from "../../release/compatibility/released-agent/unpack-release.ts";
 import { ControlPlane, DELIVERY_SERVICES } from "../../support/plane/control-plane.ts";
 import { ServiceProcess } from "../../support/plane/service-process.ts";
 import { type Edit, makeEdit, type Ring } from "../../support/ring.ts";
 import { profileAll } from "../fanout/processes.ts";
-import { BUILDS, type Build, HOSTS, SIZE, SWITCH_ADDRESS } from "./network.ts";
+import type { Build } from "./builds.ts";
+import { HOSTS, SIZE, SWITCH_ADDRESS } from "./network.ts";
 import { SessionTap } from "./session-tap.ts";
 import { type System, totalCpuMs } from "./system.ts";
 
@@ -24,8 +26,7 @@ export async function startRingwall(
   directory: string,
   cleanup: AsyncDisposableStack,
 ): Promise<System> {
-  const { name, natsPort, root } = build;
-  const sources = root === undefined ? {} : { root };
+  const { name, isBaseline, natsPort, root, programs } = build;
   await mkdir(directory);
   const server = await startNats({
     port: natsPort,
@@ -34,7 +35,12 @@ export async function startRingwall(
     jetstream: IS_SYNCED ? "sync_interval: always" : "",
   });
   cleanup.defer(() => server.stop());
-  const plane = await ControlPlane.start({ nats: server, separate: DELIVERY_SERVICES, ...sources });
+  // The services' own keys are this checkout's, and may lack a permission that a baseline needs.
+  const args = isBaseline ? ["--keys", server.keysOf("everything")] : [];
+  const settings = Object.fromEntries(
+    DELIVERY_SERVICES.map((each) => [each, { main: join(programs, `${each}.mjs`), args }]),
+  );
+  const plane = await ControlPlane.start({ nats: server, separate: DELIVERY_SERVICES, settings });
   cleanup.defer(() => plane.close());
   await plane.operator.commit(ring.tree(), "the tree");
   await plane.operator.reportAll(ring.hosts());
@@ -44,7 +50,7 @@ export async function startRingwall(
   const services = DELIVERY_SERVICES.map((service) => plane.process(service));
   const agents = ring
     .hosts()
-    .map(({ id }, index) => agentOf(id, namespaces[index] ?? "", directory, server, sources));
+    .map(({ id }, index) => agentOf(id, namespaces[index] ?? "", directory, server, programs));
   for (const agent of agents) {
     agent.start();
     cleanup.defer(() => agent.kill());
@@ -57,10 +63,10 @@ export async function startRingwall(
   );
   const sessions = await connectBus({ ...(await accessTo(server.url, "agents")), name: "tap" });
   cleanup.defer(() => sessions.close());
-  const tap = new SessionTap(sessions);
+  const tap = new SessionTap(sessions, loadReleased(root, "wire/src/index.ts"));
 
   const list = ["nft", "--stateless", "list", "table", "inet", "ringwall_guests"];
-  const [command = "ip", ...args] = inNetns(namespaces[0] ?? "", list);
+  const [command = "ip", ...listArgs] = inNetns(namespaces[0] ?? "", list);
   const byName = new Map([...services, ...agents].map((each) => [each.name, each]));
   return {
     name,
@@ -72,8 +78,8 @@ export async function startRingwall(
       central: totalCpuMs([server, ...services].map(({ pid }) => pid)),
       hosts: totalCpuMs(agents.map(({ pid }) => pid)),
     }),
-    listRules: () => runTool(command, args),
-    ...(build === BUILDS[0] && { profile: (what) => profileAll(byName, what) }),
+    listRules: () => runTool(command, listArgs),
+    ...(!isBaseline && { profile: (what) => profileAll(byName, what) }),
   };
 }
 
@@ -82,10 +88,10 @@ function agentOf(
   netns: string,
   directory: string,
   server: NatsServer,
-  sources: Pick<Build, "root">,
+  programs: string,
 ): ServiceProcess {
   return new ServiceProcess({
-    ...sources,
+    main: join(programs, "agent.mjs"),
     service: "agent",
     name: id,
     wrapper: inNetns(netns, []),

@@ -1,11 +1,12 @@
-/** Runs the `peer` benchmark. Its arguments are the hosts' network namespaces. */
+/** Runs the `peer` benchmark. Its arguments are the builds as JSON, and the hosts' namespaces. */
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout } from "node:timers/promises";
 import { Ring } from "../../support/ring.ts";
+import type { Build } from "./builds.ts";
 import { Meter, type Series } from "./measure.ts";
-import { BUILDS, HOSTS, IS_WITH_OVN, SIZE } from "./network.ts";
+import { HOSTS, IS_WITH_OVN, SIZE } from "./network.ts";
 import { startOvn } from "./ovn/system.ts";
 import { startRingwall } from "./ringwall.ts";
 import type { System } from "./system.ts";
@@ -31,8 +32,9 @@ await using cleanup = new AsyncDisposableStack();
 const directory = await mkdtemp(join(tmpdir(), "ringwall-bench-"));
 cleanup.defer(() => rm(directory, { recursive: true, force: true }));
 const systems: System[] = [];
-const namespaces = process.argv.slice(2);
-for (const build of BUILDS) {
+const [buildsJson = "[]", ...namespaces] = process.argv.slice(2);
+const builds: readonly Build[] = JSON.parse(buildsJson);
+for (const build of builds) {
   const own = namespaces.splice(0, HOSTS);
   systems.push(await startRingwall(build, ring, own, join(directory, build.name), cleanup));
 }

@@ -1,11 +1,13 @@
 import { setTimeout } from "node:timers/promises";
 import { fromBinary } from "@bufbuild/protobuf";
 import type { Bus } from "@ringwall/bus";
-import { DownSchema, UpSchema } from "@ringwall/wire";
+import type * as wire from "@ringwall/wire";
 
 /** Decoding waits for this much silence, so that it takes no CPU time from the change. */
 const SILENCE_MS = 150;
 const DEADLINE_MS = 120_000;
+
+type Schemas = Pick<typeof wire, "DownSchema" | "UpSchema">;
 
 interface Tapped {
   readonly subject: string;
@@ -15,10 +17,12 @@ interface Tapped {
 
 /** Listens to the messages between the gateway and the agents. */
 export class SessionTap {
+  readonly #schemas: Schemas;
   #messages: Tapped[] = [];
 
-  /** `bus` is a connection to the agents' account. */
-  constructor({ nc, names }: Bus) {
+  /** `bus` is a connection to the agents' account, and `schemas` are those of the build that runs. */
+  constructor({ nc, names }: Bus, schemas: Schemas) {
+    this.#schemas = schemas;
     const { down, up } = names.agent("*", "*");
     for (const filter of [down, up("*")]) {
       nc.subscribe(filter, {
@@ -38,7 +42,7 @@ export class SessionTap {
       const before = this.#messages.length;
       await setTimeout(SILENCE_MS);
       if (this.#messages.length > before) continue;
-      const times = acknowledgementTimes(this.#messages);
+      const times = acknowledgementTimes(this.#messages, this.#schemas);
       if (times.length >= hosts) return Math.max(...times) - sinceMs;
     }
     throw new Error(`fewer than ${hosts} hosts acknowledged the change`);
@@ -46,7 +50,10 @@ export class SessionTap {
 }
 
 /** Returns when each host acknowledged its last push, or nothing while a push is unanswered. */
-function acknowledgementTimes(messages: readonly Tapped[]): readonly number[] {
+function acknowledgementTimes(
+  messages: readonly Tapped[],
+  { DownSchema, UpSchema }: Schemas,
+): readonly number[] {
   const unanswered = new Set<string>();
   const times = new Map<string, number>();
   for (const { subject, data, atMs } of messages) {

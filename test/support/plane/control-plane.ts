@@ -32,7 +32,7 @@ export type ProcessName = ServiceName | "control-plane" | "agent";
 
 /** Extra settings of one process. */
 export type ProcessSettings = Partial<
-  Pick<ServiceProcessOptions, "args" | "nodeArgs" | "environment">
+  Pick<ServiceProcessOptions, "main" | "args" | "nodeArgs" | "environment">
 >;
 
 /** Options of `ControlPlane.start`. */

@@ -16,6 +16,8 @@ export interface ServiceProcessOptions {
   readonly service: ProgramName;
   /** Another checkout, whose sources run instead of this one's bundle. */
   readonly root?: string;
+  /** The file that Node runs, such as another build's bundle. It overrides `root`. */
+  readonly main?: string;
   readonly name: string;
   readonly args: readonly string[];
   /** If true, every start gets a new instance name, as unnamed instances do. */
@@ -77,7 +79,8 @@ export class ServiceProcess {
     const instance = isInstance === true ? ["--instance", `${this.name}-${this.#lives}`] : [];
     const log = openSync(logFile, "a");
     const main =
-      root === undefined ? program(service) : join(root, "services", service, "src", "main.ts");
+      this.#options.main ??
+      (root === undefined ? program(service) : join(root, "services", service, "src", "main.ts"));
     const health = ["--http-port", String(httpPort), "--http-host", "127.0.0.1"];
     const node = [process.execPath, ...nodeArgs, "--expose-gc", "--import", PROBE];
     const [command = "", ...before] = [...(this.#options.wrapper ?? []), ...node];

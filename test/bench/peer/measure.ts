@@ -2,7 +2,14 @@ import { loadavg } from "node:os";
 import { setTimeout } from "node:timers/promises";
 import type { Edit } from "../../support/ring.ts";
 import { report } from "../harness.ts";
-import { type Average, mean, median, type Sample, type Samples, summarize } from "./summary.ts";
+import {
+  AVERAGES,
+  type Measurement,
+  mean,
+  type Sample,
+  type Samples,
+  summarize,
+} from "./summary.ts";
 import type { Cpu, System } from "./system.ts";
 
 /** From a change's last acknowledgement to the next change. The session tap needs as much. */
@@ -43,13 +50,14 @@ export class Meter {
       await shortest;
       return samples;
     });
-    print(series.name, "ms/change", all, median);
+    publish({ name: series.name, average: "median", all }, "ms/change");
   }
 
   /** Prints the CPU time of a minute without changes. */
   async measureIdle(): Promise<void> {
     const round = () => this.#measurePerMinute(() => setTimeout(IDLE_ROUND_MS));
-    print("idle", "ms/min", await this.#collect(IDLE_ROUNDS, round), mean);
+    const all = await this.#collect(IDLE_ROUNDS, round);
+    publish({ name: "idle", average: "mean", all }, "ms/min");
   }
 
   /** Prints the CPU time of a minute with evenly spaced changes. The mean includes rare work. */
@@ -63,7 +71,7 @@ export class Meter {
       }
     };
     const all = await this.#collect(minutes, () => this.#measurePerMinute(makeChanges));
-    print("minute", "ms/min", all, mean);
+    publish({ name: "minute", average: "mean", all }, "ms/min");
   }
 
   /** Repeats a round, which returns one sample for each system. */
@@ -108,10 +116,13 @@ function waitUntil(dueMs: number): Promise<void> {
   return setTimeout(Math.max(0, dueMs - performance.now()));
 }
 
-function print(name: string, unit: string, all: readonly Samples[], average: Average): void {
+/** Prints a measurement, and sends it to the parent process for the final table. */
+function publish(measurement: Measurement, unit: string): void {
+  process.send?.(measurement);
+  const { name, average, all } = measurement;
   const labels = { bench: "peer", case: name };
   const rounds = all[0]?.rounds.length ?? 0;
   const load = Number(loadavg()[0]?.toFixed(1));
-  report({ ...labels, unit, average: average.name, rounds, load });
-  for (const line of summarize(all, average)) report({ ...labels, ...line });
+  report({ ...labels, unit, average, rounds, load });
+  for (const line of summarize(all, AVERAGES[average])) report({ ...labels, ...line });
 }

@@ -7,8 +7,31 @@ export interface Samples {
   readonly rounds: readonly Sample[];
 }
 
+/** All systems' samples of one case. */
+export interface Measurement {
+  readonly name: string;
+  readonly average: keyof typeof AVERAGES;
+  readonly all: readonly Samples[];
+}
+
 /** Reduces the values of several rounds to one. */
 export type Average = (values: readonly number[]) => number;
+
+export const AVERAGES: Readonly<Record<"mean" | "median", Average>> = { mean, median };
+
+/** Joins the rounds of the measurements that have the same name. */
+export function pool(measurements: readonly Measurement[]): readonly Measurement[] {
+  const byName = new Map<string, Measurement>();
+  for (const next of measurements) {
+    const earlier = byName.get(next.name)?.all ?? [];
+    const all = next.all.map(({ system, rounds }, index) => ({
+      system,
+      rounds: [...(earlier[index]?.rounds ?? []), ...rounds],
+    }));
+    byName.set(next.name, { ...next, all });
+  }
+  return [...byName.values()];
+}
 
 /**
  * Returns a line for each system, and then one for the ratio of each system to each later one. A
@@ -20,11 +43,16 @@ export function summarize(all: readonly Samples[], average: Average): Record<str
   for (const { system, rounds } of all) lines.push({ system, ...describe(rounds, average, 0) });
   for (const [index, own] of all.entries()) {
     for (const other of all.slice(index + 1)) {
-      const ratios = own.rounds.map((sample, round) => divide(sample, other.rounds[round]));
+      const ratios = ratiosOf(own, other);
       lines.push({ ratio: `${own.system} / ${other.system}`, ...describe(ratios, average, 2) });
     }
   }
   return lines;
+}
+
+/** Divides one system's samples by another's, round by round. */
+export function ratiosOf(own: Samples, other: Samples): readonly Sample[] {
+  return own.rounds.map((sample, round) => divide(sample, other.rounds[round]));
 }
 
 export function mean(values: readonly number[]): number {

@@ -5,7 +5,7 @@ import type { BodyDigest, Inputs, WorkloadPolicy } from "@ringwall/wire";
 export interface PolicyRecord {
   /** Id of the workload that the policy is for. */
   readonly workload: string;
-  /** Epoch of the workload's partition when it was pushed. */
+  /** Epoch of the version log when it was pushed. */
   readonly epoch: bigint;
   /** Digest of its body. */
   readonly digest: BodyDigest;

@@ -1,5 +1,4 @@
-import { globSync } from "node:fs";
-import { mkdtemp, readFile, rm } from "node:fs/promises";
+import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { FileStore, GuestFileStore } from "@ringwall/agent";
@@ -7,6 +6,7 @@ import type { WorkloadPolicy } from "@ringwall/wire";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { awaitJobVersions, FORGOTTEN_JOB, jobPods } from "./deleted-pods.ts";
 import { ROUTES_FIXTURE, reportRoutes, type StateReport, unpackFixture } from "./fixture.ts";
+import { readHostPolicies } from "./host-policies.ts";
 import { openFixture } from "./open-fixture.ts";
 
 /** The implicit route, which has no name. */
@@ -26,12 +26,6 @@ function splitsOf(policy: WorkloadPolicy | undefined) {
   return policy?.outboundRoutes.flatMap(({ route, splits }) =>
     splits.map(({ weight, endpoints }) => ({ route, weight, endpoints })),
   );
-}
-
-/** Reads the stored policy of every host. */
-function readPolicies(): Promise<Buffer[]> {
-  const files = globSync(join(stateDir, "agents", "*", "policy")).sort();
-  return Promise.all(files.map((file) => readFile(file)));
 }
 
 describe("the state of 0.6.2", { timeout: 600_000 }, () => {
@@ -62,7 +56,7 @@ describe("the state of 0.6.2", { timeout: 600_000 }, () => {
     tags: "core",
   }, async () => {
     const { endpoints, callers, forgotten = {} } = report;
-    const policies = await readPolicies();
+    const policies = readHostPolicies(stateDir);
     await using release = await openFixture(stateDir, report);
     const read = () => reportRoutes(release);
     await expect.poll(read, { timeout: 120_000 }).toMatchObject({ endpoints, callers });
@@ -77,7 +71,7 @@ describe("the state of 0.6.2", { timeout: 600_000 }, () => {
     for (const id of Object.keys(forgotten)) {
       await expect(release.read("history", id), id).rejects.toMatchObject({ code: 6 });
     }
-    expect(await readPolicies()).toEqual(policies);
+    expect(readHostPolicies(stateDir)).toEqual(policies);
     const pods = jobPods(3, FORGOTTEN_JOB);
     for (const pod of pods) release.cluster?.put(pod);
     const versions = await awaitJobVersions(release, pods.length, FORGOTTEN_JOB);

@@ -1,6 +1,5 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { globSync } from "node:fs";
 import { mkdtemp, readFile, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -29,6 +28,7 @@ import {
   UNCONFIRMED_FIXTURE,
   unpackFixture,
 } from "./fixture.ts";
+import { readHostPolicies } from "./host-policies.ts";
 import { openFixture } from "./open-fixture.ts";
 
 const SETTLED = listFixtures().filter((name) => name !== UNCONFIRMED_FIXTURE);
@@ -61,15 +61,6 @@ beforeEach(async () => {
 });
 
 afterEach(() => rm(stateDir, { recursive: true, force: true }));
-
-/** Reads the hosts' stored policies, which an upgrade changes only under a quarantine. */
-function readPolicies(): Promise<Buffer[]> {
-  const files = globSync(join(stateDir, "agents", "*", "policy"))
-    .filter((file) => !file.endsWith(join(NODE, "policy")))
-    .sort();
-  expect(files).not.toEqual([]);
-  return Promise.all(files.map((file) => readFile(file)));
-}
 
 /**
  * A workload keeps its history. It gets one more version if the ids of its quarantine rules gain their
@@ -140,7 +131,7 @@ describe.each(SETTLED)("state in %s", { timeout: 600_000 }, (fixture) => {
     const { commits, rulesets, quarantines } = report;
     const hasQuarantines = (quarantines ?? []).length > 0;
     const workloads = report.workloads.map((each) => afterUpgrade(each, fixture, report));
-    const policies = await readPolicies();
+    const policies = readHostPolicies(stateDir, NODE);
     await using release = await openFixture(stateDir, report);
 
     await expect
@@ -152,7 +143,7 @@ describe.each(SETTLED)("state in %s", { timeout: 600_000 }, (fixture) => {
     if (hasQuarantines) {
       const rules = () => readFile(join(stateDir, "agents", "batch-1", "ringwall.nft"), "utf8");
       await expect.poll(rules, { timeout: 120_000 }).toContain("chain quarantine_forward");
-    } else expect(await readPolicies()).toEqual(policies);
+    } else expect(readHostPolicies(stateDir, NODE)).toEqual(policies);
     const migrated = release.steps.some((step) => step.startsWith("migrated"));
     expect(migrated).toBe(fixture === "format-1");
 

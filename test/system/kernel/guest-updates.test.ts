@@ -139,18 +139,28 @@ function betweenBodies([first, second]: readonly Round["versions"][]): Round {
   return { versions: [first[0], second[1]], others: [[second[0]], [first[1]]] };
 }
 
+/** Removes the prefixes and gives each rule a peer of its own, so that no set has to be replaced or shared. */
+function withOwnHostSets([before, after]: Round["versions"]): Round {
+  const separate = (rules: Rules) =>
+    rules.map(([direction, tier, action, traffic, peers], at): OrderedText => {
+      const own = [...peers.filter((peer) => /\/(32|128)$/.test(peer)), `10.7.0.${at}/32`];
+      return [direction, tier, action, traffic, own];
+    });
+  return alone([separate(before), separate(after)]);
+}
+
 const MEMBERS = { rules: false, members: true };
 const BOTH = { rules: true, members: true };
 const INBOUND_ALLOWS = versionsOf(MEMBERS, fc.constant("allow"), ["in"]);
 const two = (each: fc.Arbitrary<Round["versions"]>) => fc.tuple(each, each);
 
 /**
- * With `mayLose`, a packet that both versions allow may be dropped if its peer joins or leaves a rule that
- * covers it. "Changes" in the README of the guests' table has the reason.
+ * With `mayLose`, a packet that both versions allow may be dropped if its peer joins or leaves a rule of
+ * that direction. "Changes" in the README of the guests' table has the reason.
  */
 const CASES = [
   { name: "only rules change", rounds: versionsOf({ rules: true, members: false }).map(alone) },
-  { name: "the members of allow rules change", rounds: INBOUND_ALLOWS.map(alone) },
+  { name: "the members of allow rules change", rounds: INBOUND_ALLOWS.map(withOwnHostSets) },
   {
     name: "the members of all rules change",
     rounds: versionsOf(MEMBERS).map(alone),

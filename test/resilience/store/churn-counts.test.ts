@@ -222,7 +222,7 @@ it.each([30, 120])("every stream stays bounded while %i bodies share a changing 
   plane.commit(apps.map((app) => admits(app, "pod")));
   const streams = ["CONTENT", "VERSIONS", "RENDERED", "CHECKPOINTS"] as const;
   const sizes = streams.map((name) => watch(plane, name));
-  churn(plane, 80, 1_000);
+  churn(plane, 160, 1_000);
   for (const { written } of sizes.slice(0, 3)) expect(written).toBeGreaterThan(2 * limit);
   for (const { peak } of sizes) expect(peak).toBeLessThan(2 * limit);
 });

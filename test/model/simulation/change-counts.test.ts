@@ -44,8 +44,8 @@ const LIMITS = [
   {
     change: "move",
     guests: 81,
-    // The guest switches chains, so sets get stricter before that and more permissive after it.
-    host: { nftTransactions: 3, tablesCompiled: 1, bytes: KIB },
+    // The guest switches chains and changes two sets, but no packet can meet two of these changes.
+    host: { nftTransactions: 1, tablesCompiled: 1, bytes: KIB },
     records: { ...REPORT, CONTENT: 6, ...LOGS },
     stored: { syncedWrites: 3, bytes: 30 * KIB },
   },

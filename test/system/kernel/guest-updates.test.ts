@@ -152,6 +152,20 @@ function withOwnHostSets([before, after]: Round["versions"]): Round {
 const MEMBERS = { rules: false, members: true };
 const BOTH = { rules: true, members: true };
 const INBOUND_ALLOWS = versionsOf(MEMBERS, fc.constant("allow"), ["in"]);
+/** One remote end joins or leaves each inbound rule, and no two rules have the same one. */
+const ONE_PEER_EACH = versionsOf({ rules: false, members: false }, anyAction, ["in"]).map(
+  ([rules]): Round["versions"] => {
+    const toggled = rules.map(([direction, tier, action, traffic, peers], at): OrderedText => {
+      const host =
+        direction === "in" && peers.every((peer) => /\/(32|128)$/.test(peer))
+          ? REMOTES[at]?.host
+          : undefined;
+      const next = new Set(peers).symmetricDifference(new Set(host ? [host] : []));
+      return [direction, tier, action, traffic, [...next]];
+    });
+    return [rules, toggled];
+  },
+);
 const two = (each: fc.Arbitrary<Round["versions"]>) => fc.tuple(each, each);
 
 /**
@@ -159,6 +173,7 @@ const two = (each: fc.Arbitrary<Round["versions"]>) => fc.tuple(each, each);
  * that direction. "Changes" in the README of the guests' table has the reason.
  */
 const CASES = [
+  { name: "each peer joins or leaves one rule", rounds: ONE_PEER_EACH.map(withOwnHostSets) },
   { name: "only rules change", rounds: versionsOf({ rules: true, members: false }).map(alone) },
   { name: "the members of allow rules change", rounds: INBOUND_ALLOWS.map(withOwnHostSets) },
   {

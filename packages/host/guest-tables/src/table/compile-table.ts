@@ -4,7 +4,7 @@ import { formatIp, maskIp, parseIp, parseLength } from "@ringwall/addresses";
 import { AgentError } from "@ringwall/basics";
 import { LOAD_GUARD_SETS, nameParts, type PolicyTable } from "@ringwall/host-table";
 import type { AddressSet, Chain, Table } from "@ringwall/nftables";
-import { DIRECTIONS, type Direction, GUEST_TABLE } from "@ringwall/nftables";
+import { DIRECTIONS, type Direction, FAMILIES, GUEST_TABLE } from "@ringwall/nftables";
 import { quarantineRole } from "@ringwall/rendered";
 import type { Endpoint } from "@ringwall/routes";
 import {
@@ -31,6 +31,7 @@ import {
   type CompiledBinding,
   checkAddress,
   isSameBindings,
+  mapName,
   RUN_DIGITS,
 } from "./bindings.ts";
 import { type BodyChains, chainsKey, compileBody } from "./body-chains.ts";
@@ -40,7 +41,7 @@ import { RENEWAL_SETS } from "./dhcp.ts";
 import { type BridgeOptions, engineBridges } from "./engine-bridges.ts";
 import { fixedChains, waitingChain } from "./fixed-chains.ts";
 import { guestDemand } from "./guest-names.ts";
-import { markMap } from "./marks.ts";
+import { MARK_MAP, markMap } from "./marks.ts";
 import type { Perimeter } from "./perimeter.ts";
 import { type RoutedPool, routedParts } from "./routed-pool.ts";
 import { assignSharedRules, NO_SHARED_RULES, type SharedRules } from "./shared-rules.ts";
@@ -59,6 +60,12 @@ export interface CompiledTable extends PolicyTable {
   readonly callers: CallerChains;
   readonly ownEndpoints: readonly Endpoint[];
 }
+
+/** A packet meets the outbound rules of one guest at most, and the inbound rules of one. */
+const EXCLUSIVE_MAPS = [
+  FAMILIES.map((family) => mapName("outbound", family)),
+  [...FAMILIES.map((family) => mapName("inbound", family)), MARK_MAP],
+];
 
 type BoundChains = BodyChains & Pick<CompiledBinding, "routes">;
 
@@ -206,6 +213,7 @@ export function compileTable(
         ...bindingSets(bindings),
         markMap(bindings),
       ],
+      exclusiveMaps: EXCLUSIVE_MAPS,
       ...packetPaths(
         bindings,
         reachableSets(source, sets, [...quarantine.addressSets, ...containers.addressSets]),

@@ -192,6 +192,48 @@ describe("an update of the table of guests", () => {
   });
 });
 
+describe("a guest that changes its labels", () => {
+  const MOVER = "10.244.0.1/32";
+  const [OLD, NEW] = [body([[ALLOW, 1, [C]]]), body([[ALLOW, 2, [C]]])];
+  /** The first guest leaves the peers `left`, and joins the peers `joined`. */
+  const count = (others: (left: string[], joined: string[], hasMoved: boolean) => GuestBody[]) =>
+    transactions(
+      guests(others([A, MOVER], [B], false), { bodies: [OLD, NEW] }),
+      guests(others([A], [B, MOVER], true), { bodies: [OLD, NEW] }),
+    ).length;
+  const allow = (peers: string[], to?: "out") => body([[ALLOW, 80, peers, to]]);
+
+  it("moves in one transaction if no packet can meet two of the changes", () => {
+    expect(
+      count((left, joined, hasMoved) => [hasMoved ? NEW : OLD, allow(left), allow(joined)]),
+    ).toBe(1);
+  });
+
+  it("moves in steps if another guest has both sets", () => {
+    const both = (left: string[], joined: string[]) =>
+      body([
+        [ALLOW, 80, left],
+        [ALLOW, 90, joined],
+      ]);
+    expect(count((left, joined, hasMoved) => [hasMoved ? NEW : OLD, both(left, joined)])).toBe(3);
+  });
+
+  it("moves in steps if both directions change", () => {
+    expect(
+      count((left, joined, hasMoved) => [hasMoved ? NEW : OLD, allow(left, "out"), allow(joined)]),
+    ).toBe(3);
+  });
+
+  it("moves in steps if its own rules have one of the sets", () => {
+    const tables = (left: string[], joined: string[], hasMoved: boolean) => [
+      hasMoved ? allow(joined) : OLD,
+      allow(left),
+      allow(joined),
+    ];
+    expect(count(tables)).toBe(3);
+  });
+});
+
 describe("an allow rule that many bodies have", () => {
   /** Bodies that differ in their last rule. */
   const bodies = (count: number, ...common: Rule[]) =>

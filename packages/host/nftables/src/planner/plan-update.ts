@@ -16,6 +16,7 @@ import {
   setNames,
   type Table,
 } from "../table/table.ts";
+import { areIndependent } from "./independent-changes.ts";
 import { planPeerSteps, replacements, type SetChange } from "./peer-steps.ts";
 
 /** The way to a table. */
@@ -87,13 +88,18 @@ export function planUpdate(from: Table, to: Table): TableUpdate | undefined {
   );
   const peers = planPeerSteps(from, to, reachable, bind.length + rewrite.length > 0);
   if (peers === undefined) return undefined;
-  const steps = [
-    [...prepare, ...replacements(unreachable)],
+  const ordered = [
     peers.tighten,
     peers.pass,
     // An address falls back on the fixed chains only while it is unbound in the table that they are from.
     ...(rewrite.length > 0 ? [bind, rewrite, unbind] : [[...bind, ...unbind]]),
     ...peers.loosen,
+  ].filter((commands) => commands.length > 0);
+  const isOneStep =
+    ordered.length > 1 && rewrite.length === 0 && areIndependent(from, to, reachable);
+  const steps = [
+    [...prepare, ...replacements(unreachable)],
+    ...(isOneStep ? [ordered.flat()] : ordered),
     cleanUp,
   ].filter((commands) => commands.length > 0);
   const unordered = reachable.filter(({ set }) => set.action === undefined);

@@ -62,6 +62,11 @@ export interface Table {
   readonly chains: readonly Chain[];
   /** True if every packet is matched against the address sets in their order. */
   readonly hasOrderedSets?: boolean;
+  /**
+   * Groups of verdict maps. A packet follows at most one element of each group. Typed chains that use
+   * address sets must be reachable only through verdict maps and each other.
+   */
+  readonly exclusiveMaps?: readonly (readonly string[])[];
   /** Returns the names of the address sets that packets can reach. Default: all. */
   reachableSets?(): ReadonlySet<string>;
   /** True for a peer whose own rules are in this table too. Default: false. */

@@ -1,3 +1,5 @@
+import { api } from "@ringwall/bus";
+import type { ServiceName } from "@ringwall/keys";
 import { eventually, type NatsServer } from "@ringwall/testkit";
 import { AgentState } from "@ringwall/wire";
 import type { AgentProcess } from "../../support/chaos/agent-process.ts";
@@ -11,8 +13,14 @@ import type { Witness } from "../../support/chaos/witness.ts";
 import type { Writer } from "../../support/chaos/writer.ts";
 import type { ControlPlane } from "../../support/plane/control-plane.ts";
 import { ATTEMPT_MS } from "../../support/plane/operator.ts";
+import type { ServiceProcess } from "../../support/plane/service-process.ts";
 
 const HEAD_DEADLINE_MS = 120_000;
+
+const WRITER_SLOTS: Partial<Record<ServiceName, string>> = {
+  renderer: "renderer.writer",
+  "version-keeper": "keeper.writer",
+};
 
 /** How large a run is: `ci` ends within a few minutes on two cores. */
 export type Size = "ci" | "full";
@@ -49,6 +57,24 @@ export class Trial {
   /** Selects the value for this run's size. */
   ms(size: { readonly ci: number; readonly full: number }): number {
     return size[this.deps.size];
+  }
+
+  /** Returns an instance that does the service's work. A fault of one that stands by would test no failover. */
+  async activeInstance(service: ServiceName): Promise<ServiceProcess> {
+    const { plane } = this.deps;
+    const slot = WRITER_SLOTS[service];
+    if (slot === undefined) return plane.process(service);
+    const findWriter = async () => {
+      const answers = await api(plane.bus).callAll("service.status", {});
+      const writer = answers.find(({ slots }) => slots.includes(slot));
+      return plane.instances(service).filter(({ name }) => writer?.instance.startsWith(`${name}-`));
+    };
+    const [writer] = await eventually(
+      `a ${service} writes`,
+      findWriter,
+      ({ length }) => length > 0,
+    );
+    return writer as ServiceProcess;
   }
 
   /** Sleeps for `ms`. Use it to let a fault last, not to wait for a result. */

@@ -7,8 +7,8 @@ export function freezeService(service: ServiceName): Scenario {
     name: `freeze-${service}`,
     fault: `SIGSTOP of one of two instances of ${service}, which wakes later and goes on`,
     async run(trial) {
-      const process = trial.deps.plane.process(service, 2);
       await trial.load(1000);
+      const process = await trial.activeInstance(service);
       const sinceMs = performance.now();
       process.freeze();
       await trial.pass(500);

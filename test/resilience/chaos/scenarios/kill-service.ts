@@ -7,8 +7,8 @@ export function killService(service: ServiceName): Scenario {
     name: `kill-${service}`,
     fault: `kill -9 of one of two instances of ${service}`,
     async run(trial) {
-      const process = trial.deps.plane.process(service);
       await trial.load(1000);
+      const process = await trial.activeInstance(service);
       const sinceMs = performance.now();
       await process.kill();
       await trial.pass(500);

@@ -46,8 +46,8 @@ describe("ringwall trace", () => {
     const { commit, hops, workloads } = await traced("2");
     expect(commit.sequence).toBe(2);
     expect(hops.map(({ hop, done, of }) => [hop, done, of])).toEqual([
-      ["rendered", 64, 64],
-      ["versioned", 64, 64],
+      ["rendered", 1, 1],
+      ["versioned", 1, 1],
       ["acked", 1, 1],
     ]);
     const sum = hops.reduce((total, { tookMs }) => total + (tookMs ?? Number.NaN), 0);

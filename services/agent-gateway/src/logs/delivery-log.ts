@@ -23,7 +23,7 @@ export function withoutWideSets(inputs: Inputs): Inputs {
 export class DeliveryLog extends VersionLog {
   /** The workloads that recent commits changed. */
   readonly changes = new CommitChanges();
-  /** Sequence of the commit that first appeared in the last record, if there is one. */
+  /** Sequence of the commit that has caused the last record's versions, if one has. */
   newCommit: number | undefined;
   /** The wide sets of `cut`, or the ones before while those are being read. Only `WideSetFollower` sets it. */
   wideList: WideList | undefined;
@@ -73,10 +73,12 @@ export class DeliveryLog extends VersionLog {
   override fold(record: VersionRecord["record"], place: RecordPosition): VersionChange | undefined {
     const { lastBatch } = this;
     const change = super.fold(record, place);
-    const commit = this.inputs?.configSequence ?? 0n;
-    this.newCommit = commit > (lastBatch?.configSequence ?? 0n) ? Number(commit) : undefined;
     if (change?.all === true) this.changes.reset(this.inputs);
     else if (change !== undefined) this.changes.record(lastBatch, this, change);
+    const commit = this.inputs?.configSequence ?? 0n;
+    const caused = this.changes.of(commit);
+    const isCaused = change?.advances.some((each) => caused?.get(each.workload) === each.toVersion);
+    this.newCommit = isCaused ? Number(commit) : undefined;
     return change;
   }
 }

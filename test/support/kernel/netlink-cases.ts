@@ -49,7 +49,7 @@ async function removesLabels(nft: readonly string[], conntrack: Conntrack): Prom
     nft,
     "ip link set lo up",
     `nft 'table inet labels { chain c { type filter hook output priority 0; ${rules} }; }'`,
-    "bash -c 'echo > /dev/udp/127.0.0.1/77'",
+    `'${process.execPath}' -e 'const s = dgram.createSocket("udp4"); s.send("", 77, () => s.close())'`,
   );
   const list = () => conntrack.list({}, ({ original }) => original.destinationPort === 77);
   await conntrack.unlabel(await list(), [inbound]);

@@ -185,7 +185,8 @@ describe.skipIf(NO_BROWSER !== "")("the console", () => {
       const steps = await page.locator(".hops .caption").allInnerTexts();
       for (const [at, { done, of }] of hops.entries()) {
         // The example's commit may be rendered before any host has joined.
-        expect(steps[at + 1]).toContain(of === 0 ? "no hosts affected" : `${done} of ${of}`);
+        const hosts = of === 0 ? "no hosts affected" : `${done} of ${of} hosts`;
+        expect(steps[at + 1]).toContain(at === hops.length - 1 ? hosts : "after ");
       }
     });
 

@@ -258,7 +258,7 @@ export class RenderRun {
 
   /** True if a flag has arrived that a workload's body waits for. */
   get #hasAwaitedFlag(): boolean {
-    return this.#registry.unreadFlags.some((id) => this.#pace.awaitsFlag(id));
+    return this.#registry.renderedUnflagged.some((id) => this.#pace.awaitsFlag(id));
   }
 
   /** The render loop: one flush per debounce window. */

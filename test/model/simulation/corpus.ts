@@ -150,6 +150,8 @@ export function corpus(): readonly CorpusEntry[] {
     })),
     // A renderer stopped waiting for a lagging replica of REGISTRY.
     { seed: 12_261_243, steps: 500, partitions: 4, singleServer: false },
+    // A workload that was removed while it waited for its flag got its enforced body.
+    { seed: 24, steps: 300, partitions: 4, singleServer: false },
     ...WITH_GUESTS.map((entry) => ({ ...entry, partitions: 4 })),
     // A version-keeper was cut off while VERSIONS was trimmed, and then wrote from outdated heads.
     { seed: FIRST_MARKER_SEED + 1, steps: 300, partitions: 4, singleServer: true },

@@ -52,7 +52,7 @@ export class EnforcedFlags {
    * REGISTRY that has its flag, so that a registry which lost the flag cannot be mistaken for that revision.
    */
   unflagged(): Set<string> {
-    const found = new Set(this.#registry.unreadFlags.filter((id) => this.#isEnforced(id)));
+    const found = new Set(this.#registry.renderedUnflagged.filter((id) => this.#isEnforced(id)));
     for (const [id, change] of this.#pending) if (change === "set") found.add(id);
     return found;
   }

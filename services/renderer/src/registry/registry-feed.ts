@@ -14,8 +14,8 @@ export class RegistryFeed {
   /** The last commit that weakened a workload. */
   readonly #weakened = new Map<string, CommitPlace>();
   readonly #unreadable = new Set<string>();
-  /** The sequences of the records that have added a flag to a rendered workload since the last render's inputs. */
-  readonly #flaggedAt = new Map<string, number>();
+  /** The sequences of the records that have flagged or removed an unflagged workload since the last render's inputs. */
+  readonly #unflaggedUntil = new Map<string, number>();
   readonly #endpointProblems = new Map<string, string>();
   /** The workloads that have changed since the last render began: true for those that it lacks. */
   readonly #isNew = new Map<string, boolean>();
@@ -39,8 +39,8 @@ export class RegistryFeed {
 
   /** Call when a render from a revision has ended. */
   endRender(revision: number): void {
-    for (const [id, sequence] of this.#flaggedAt)
-      if (sequence <= revision) this.#flaggedAt.delete(id);
+    for (const [id, sequence] of this.#unflaggedUntil)
+      if (sequence <= revision) this.#unflaggedUntil.delete(id);
   }
 
   /**
@@ -76,9 +76,9 @@ export class RegistryFeed {
     return this.#unreadable;
   }
 
-  /** The workloads whose flag was stored too late for the last render. */
-  get unreadFlags(): MapIterator<string> {
-    return this.#flaggedAt.keys();
+  /** The workloads that lacked a flag in the last render's inputs, and have got it or left since. */
+  get renderedUnflagged(): MapIterator<string> {
+    return this.#unflaggedUntil.keys();
   }
 
   /** Applies a workload's record, and returns the change for the engine. */
@@ -97,11 +97,12 @@ export class RegistryFeed {
       return { ...workloadSpec(record), enforced: this.#isEnforced(id) };
     });
     this.newPods.workloadChanged(known, workload);
+    const wasUnflagged = !isNew && known?.enforced === false;
+    if (wasUnflagged && workload?.enforced !== false) this.#unflaggedUntil.set(id, stored.sequence);
     if (workload === undefined) {
       this.#workloads.delete(id);
       return { kind: "removal", id };
     }
-    if (workload.enforced && !known?.enforced && !isNew) this.#flaggedAt.set(id, stored.sequence);
     this.#workloads.set(id, workload);
     return { kind: "workload", workload };
   }

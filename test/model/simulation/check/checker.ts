@@ -267,17 +267,23 @@ export class Checker implements HostWatcher {
     }
     this.#rendersChecked += 1;
     const states = this.registry.statesAt(Number(inputs.registryRevision));
-    let difference = "";
+    /** The difference from the stream's newest incarnation, which is the likeliest source. */
+    let newest = "";
     for (const state of states.toReversed()) {
-      const bodies = this.renders.bodies(tree, state);
-      difference = this.differenceFrom(bodies, inputs);
+      const { bodies, unmarked } = this.renders.render(tree, state);
+      const early = unmarked.find((workload) => !waiting.has(workload));
+      const difference =
+        early === undefined
+          ? this.differenceFrom(bodies, inputs)
+          : `${early} is enforced before its record has the mark`;
+      newest ||= difference;
       if (difference === "") {
         this.guests.rendered(new Set(heads.keys()).difference(waiting), state, bodies);
         return;
       }
     }
     const words = `${record.subject} ${record.sequence} (commit ${short(tree.id)}, registry`;
-    throw new Violation("I6", `${words} ${inputs.registryRevision}): ${difference}`);
+    throw new Violation("I6", `${words} ${inputs.registryRevision}): ${newest}`);
   }
 
   /**

@@ -290,6 +290,18 @@ describe("a pod that is recreated under the same id", () => {
     scene.admit("pod-0", { instance: "uid-2" });
     expect(scene.push().heads).toMatchObject([{ instance: "uid-2", version: 2n }]);
   });
+
+  it("does not pass it on either if its first record is replaced before the gateway reads it", () => {
+    const scene = syncedGuests(A, ["pod-0"], { instance: "uid-1" });
+    scene.revision += 1;
+    scene.render(B, ["pod-0"]);
+    scene.bench.skipReplaced(scene.revision + 2);
+    scene.register("other");
+    expect(scene.pushes()).toEqual([]);
+    scene.admit("pod-0", { instance: "uid-2" });
+    scene.render(B, ["pod-0"]);
+    expect(scene.push().heads).toMatchObject([{ instance: "uid-2", version: 2n }]);
+  });
 });
 
 describe("a commit that must be confirmed", () => {

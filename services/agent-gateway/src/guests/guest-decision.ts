@@ -22,9 +22,9 @@ export function whyNotForInstance({ agent, placement }: Guest, logs: Logs): stri
   }
   const refusal = refused.get(agent.workload);
   if (!isKnown && refusal !== undefined) return `not rendered: ${refusal}`;
-  return (inputs?.registryRevision ?? 0n) > logs.registryRevision
-    ? "the gateway has not yet read the registry that the policy is from"
-    : "";
+  return logs.hasReadRegistry(inputs?.registryRevision ?? 0n)
+    ? ""
+    : "the gateway has not yet read the registry that the policy is from";
 }
 
 /** True if the host has acknowledged the guest's registered instance and addresses. */
@@ -55,7 +55,7 @@ export function hasDeparted(guest: Guest, logs: Logs): boolean {
   const { inputs } = sync;
   const { generation, head } = logs.config;
   if (head === undefined || !(logs.hasInputs(inputs) || isOverruled(guest, logs))) return false;
-  if (inputs?.generation === generation && inputs.registryRevision > logs.registryRevision) {
+  if (inputs?.generation === generation && !logs.hasReadRegistry(inputs.registryRevision)) {
     return false;
   }
   const { registry } = logs;

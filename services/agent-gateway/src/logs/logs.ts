@@ -98,11 +98,7 @@ export class Logs {
         if (key?.kind === "workload" || record.subject === context.names.clusterIndex)
           this.cluster.noteChange(record.sequence);
         this.#history.advance();
-        // Guests wait until the gateway has read the revision that their heads are from.
-        if (this.#isRegistryBehind && this.registryRevision >= this.#renderedRevision) {
-          this.#isRegistryBehind = false;
-          events.moved();
-        }
+        this.#reviewRegistryLag();
       },
       caughtUp: () => {
         this.registry.guests.markCaughtUp();
@@ -110,7 +106,10 @@ export class Logs {
         this.#discontinuities += 1;
         events.moved();
       },
-      consistent: () => this.#history.advance(),
+      consistent: () => {
+        this.#history.advance();
+        this.#reviewRegistryLag();
+      },
       lost: (detail) => {
         // The OWNER keys that it has read may be unchanged, so their reader can miss the rollback.
         this.#rereadOwners?.(detail);
@@ -205,6 +204,18 @@ export class Logs {
     return this.#follower.revision;
   }
 
+  /** True if no record up to a REGISTRY revision is missing. A replaced one is, until its successor arrives. */
+  hasReadRegistry(revision: bigint): boolean {
+    return revision <= this.#follower.consistentRevision;
+  }
+
+  /** Guests wait until the gateway has read the revision that their heads are from. */
+  #reviewRegistryLag(): void {
+    if (!this.#isRegistryBehind || !this.hasReadRegistry(this.#renderedRevision)) return;
+    this.#isRegistryBehind = false;
+    this.#events.moved();
+  }
+
   /** Why the control plane is held; empty if it is not. A new installation is not held. */
   get held(): string {
     const { problem } = this.#config;
@@ -296,7 +307,7 @@ export class Logs {
     }
     const { unreadEpoch, inputs } = this.versions;
     this.#renderedRevision = inputs?.registryRevision ?? 0n;
-    this.#isRegistryBehind = this.registryRevision < this.#renderedRevision;
+    this.#isRegistryBehind = !this.hasReadRegistry(this.#renderedRevision);
     if (unreadEpoch > this.#rereadEpoch) {
       // The record is in an epoch whose start was not read: the log was rolled back and grew again
       // within the range that a checkpoint covers.

@@ -60,8 +60,9 @@ export class Bench {
   readonly #stored = new Map<string, StoredRecord>();
   /** Monotonic due times of the timers, by id. */
   readonly #timers = new Map<string, number>();
-  /** The REGISTRY sequence that was delivered last. */
+  /** The last sequence that REGISTRY reports. */
   #registryEnd = 0;
+  #successor = 0;
 
   constructor(instance = "gw1") {
     this.instance = instance;
@@ -139,11 +140,17 @@ export class Bench {
     this.record(stream, { sequence, ...stored });
   }
 
+  /** Skips the next REGISTRY record, because the one at the sequence `successor` has replaced it. */
+  skipReplaced(successor: number): void {
+    this.#sequences.set("REGISTRY", (this.#sequences.get("REGISTRY") ?? 0) + 1);
+    this.#successor = successor;
+  }
+
   /** Delivers a record to every reader whose filters match its subject. */
   record(stream: string, init: Partial<StoredRecord> & Pick<StoredRecord, "subject">): void {
     const empty = { sequence: 1, payload: new Uint8Array(), headers: {}, timeUnixMs: this.wallMs };
     const record = { ...empty, ...init };
-    if (stream === "REGISTRY") this.#registryEnd = record.sequence;
+    if (stream === "REGISTRY") this.#registryEnd = Math.max(record.sequence, this.#successor);
     if (stream === "CONTENT" || stream === "REGISTRY") this.#stored.set(record.subject, record);
     for (const { reader, filters } of this.#following(stream)) {
       if (

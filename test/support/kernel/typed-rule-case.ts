@@ -61,26 +61,24 @@ const table = fc
   .map(([rules, mode]) => {
     const bodies = [1, 2, 3, 4].map((own) => {
       const orderedRules = rules.map(({ traffic, peerCidrs, hasPrefixes, ...ordering }, at) => {
-        const { protocol, ports = [], ...types } = traffic;
+        const { protocol, ports, ...types } = { ports: [], ...traffic };
         const ruleId = at === rules.length - 1 ? `own-${own}` : `rule-${at}`;
         const match = { ruleId, protocol, ports, peerCidrs: hasPrefixes ? PREFIXES : peerCidrs };
         return { ...ordering, ...types, match, order: at + 1 };
       });
       // The prefixes' sets exist from the first load on, because only nft creates them.
-      const keepers = [RuleAction.ALLOW, RuleAction.DENY]
-        .map((action) => ({ action, tier: RuleTier.ADMIN }))
-        .concat(
-          [RuleTier.ADMIN, RuleTier.ORDINARY, RuleTier.BASELINE].map((tier) => ({
-            action: RuleAction.PASS,
-            tier,
-          })),
-        )
-        .map((ordering, at) => ({
-          ...ordering,
-          direction: RuleDirection.INBOUND,
-          order: 100 + at,
-          match: { ruleId: `prefixes-${at}`, protocol: Protocol.ANY, peerCidrs: PREFIXES },
-        }));
+      const keepers = [
+        { action: RuleAction.ALLOW, tier: RuleTier.ADMIN },
+        { action: RuleAction.DENY, tier: RuleTier.ADMIN },
+        { action: RuleAction.PASS, tier: RuleTier.ADMIN },
+        { action: RuleAction.PASS, tier: RuleTier.ORDINARY },
+        { action: RuleAction.PASS, tier: RuleTier.BASELINE },
+      ].map((ordering, at) => ({
+        ...ordering,
+        direction: RuleDirection.INBOUND,
+        order: 100 + at,
+        match: { ruleId: `prefixes-${at}`, protocol: Protocol.ANY, peerCidrs: PREFIXES },
+      }));
       return guestBody(
         canonical(
           create(WorkloadPolicySchema, { mode, orderedRules: [...orderedRules, ...keepers] }),
@@ -88,10 +86,8 @@ const table = fc
       );
     });
     const source = guests(bodies);
-    return {
-      ...source,
-      bindings: new Map(source.bindings).set("fd44::1", { workload: "pod-1", rules: bodies[0] }),
-    };
+    const binding = { workload: "pod-1", rules: bodies[0] ?? assert.fail() };
+    return { ...source, bindings: new Map(source.bindings).set("fd44::1", binding) };
   });
 
 export async function writesRulesLikeNft(nft: readonly string[], numRuns: number): Promise<void> {

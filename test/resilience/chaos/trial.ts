@@ -63,7 +63,11 @@ export class Trial {
   async activeInstance(service: ServiceName): Promise<ServiceProcess> {
     const { plane } = this.deps;
     const slot = WRITER_SLOTS[service];
-    if (slot === undefined) return plane.process(service);
+    if (slot === undefined) {
+      const work = service === "agent-gateway" ? "ringwall_agents" : "ringwall_slots_owned";
+      const shares = await Promise.all(plane.instances(service).map((each) => each.metric(work)));
+      return plane.process(service, shares.indexOf(Math.max(...shares)) + 1);
+    }
     const findWriter = async () => {
       const answers = await api(plane.bus).callAll("service.status", {});
       const writer = answers.find(({ slots }) => slots.includes(slot));

@@ -204,7 +204,7 @@ export class Logs {
     return this.#follower.revision;
   }
 
-  /** True if no record up to a REGISTRY revision is missing. A replaced one is, until its successor arrives. */
+  /** True if REGISTRY is read up to a revision without a gap. A skipped record is a gap until its replacement is read. */
   hasReadRegistry(revision: bigint): boolean {
     return revision <= this.#follower.consistentRevision;
   }

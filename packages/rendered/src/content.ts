@@ -80,6 +80,12 @@ export function setsByDigest(body: Canonical<WorkloadPolicy>): Map<string, Canon
   return sets;
 }
 
+/** Returns a list of peers or endpoints as a canonical set, with its digest. */
+export function contentSet(texts: readonly string[], kind: SetKind): ContentSet {
+  const members = kind === "peers" ? peerSet(texts) : endpointSet(texts);
+  return { kind, digest: digestOfSet(members, kind), members };
+}
+
 /** Returns the set of each rule and route split. Equal keys in two bodies mean the same rule or split. */
 export function contentSets(policy: PolicyInput | undefined): Map<string, ContentSet> {
   const body = canonical(policy);

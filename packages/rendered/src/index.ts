@@ -21,6 +21,7 @@ export {
   type ContentLookup,
   type ContentSet,
   content,
+  contentSet,
   contentSets,
   decodeManifest,
   manifestDigest,
@@ -35,7 +36,6 @@ export { enforcedPart } from "./enforced-part.ts";
 export { equal } from "./equal.ts";
 export { RenderedError, type RenderedErrorCode } from "./errors.ts";
 export { withExpiredPeers } from "./expired-peers.ts";
-export { guestBitmap, type SteppedHead, steppedGuests, stepsDigest } from "./guest-steps.ts";
 export { manifestOf } from "./manifest-of.ts";
 export { EXPIRED_PEERS_PREFIX } from "./markers.ts";
 export { marshal, type Ordering, unmarshal, writeOrdering } from "./marshal.ts";
@@ -46,6 +46,15 @@ export {
   ownRoutes,
   withNodeRoutes,
 } from "./node-routes.ts";
+export { describeSet, type SetToSend } from "./objects/diff-objects.ts";
+export { GuestDecoder, type ReceivedGuest } from "./objects/guest-decoder.ts";
+export {
+  type EncodedGuests,
+  GuestEncoder,
+  type GuestToSend,
+  type GuestVersion,
+} from "./objects/guest-encoder.ts";
+export { applySetChange, type FindSet } from "./objects/object-table.ts";
 export { writeResetConnections } from "./reset-connections.ts";
 export { RulePool } from "./rule-pool.ts";
 export {

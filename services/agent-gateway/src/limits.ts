@@ -33,8 +33,8 @@ export const MESSAGES_PER_GUEST = 2;
 /** Maximum number of heads, and of departed guests, in one push. Bounds its acknowledgement. */
 export const GUESTS_PER_PUSH = 500;
 
-/** A push takes no further guest once its manifests and sets have reached this size. */
-export const GUEST_PUSH_BYTES = 8 * 1024 * 1024;
+/** A push takes no further guest once its new and changed sets have this many members: about 8 MiB. */
+export const GUEST_PUSH_MEMBERS = 500_000;
 
 /** Longest time for which a push waits for the bodies of other guests, once it has the whole change. */
 export const BODY_GATHER_MS = 1000;

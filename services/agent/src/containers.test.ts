@@ -8,7 +8,6 @@ import { serviceOptions } from "@ringwall/bus";
 import { bodyDigest, canonical } from "@ringwall/rendered";
 import { eventually } from "@ringwall/testkit";
 import {
-  BodyManifestSchema,
   ContainerListSchema,
   type ContainerSchema,
   EnforcementMode,
@@ -26,7 +25,7 @@ import { AGENT_OPTIONS } from "./options.ts";
 type ContainerInit = MessageInitShape<typeof ContainerSchema>;
 
 const POLICY = canonical(create(WorkloadPolicySchema, { mode: EnforcementMode.ENFORCED }));
-const BODY = { digest: bodyDigest(POLICY), manifest: create(BodyManifestSchema), policy: POLICY };
+const BODY = { digest: bodyDigest(POLICY), policy: POLICY };
 const [DEFAULT, SHOP, SHOP6] = ["172.17.0.0/16", "172.18.0.0/16", "fd00:18::/64"];
 const NETWORKS = [
   { title: "bridge", bridge: "docker0", subnets: [DEFAULT], isDefault: true },

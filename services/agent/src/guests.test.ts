@@ -8,12 +8,7 @@ import { AgentError } from "@ringwall/basics";
 import { serviceOptions } from "@ringwall/bus";
 import { bodyDigest, canonical } from "@ringwall/rendered";
 import { eventually } from "@ringwall/testkit";
-import {
-  BodyManifestSchema,
-  EnforcementMode,
-  GuestGapKind,
-  WorkloadPolicySchema,
-} from "@ringwall/wire";
+import { EnforcementMode, GuestGapKind, WorkloadPolicySchema } from "@ringwall/wire";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { readGuestOptions } from "./guest-options.ts";
 import { Guests } from "./guests.ts";
@@ -28,7 +23,7 @@ import { MockRuntime, type Sandbox } from "./nri/testing/mock-runtime.ts";
 import { AGENT_OPTIONS } from "./options.ts";
 
 const POLICY = canonical(create(WorkloadPolicySchema, { mode: EnforcementMode.ENFORCED }));
-const BODY = { digest: bodyDigest(POLICY), manifest: create(BodyManifestSchema), policy: POLICY };
+const BODY = { digest: bodyDigest(POLICY), policy: POLICY };
 
 let directory: string;
 let runtime: MockRuntime;

@@ -7,15 +7,9 @@ import { existsSync, readFileSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
 import { create, fromBinary } from "@bufbuild/protobuf";
 import { bodyDigest, canonical } from "@ringwall/rendered";
-import {
-  BodyManifestSchema,
-  EnforcementMode,
-  GuestPushSchema,
-  Protocol,
-  WorkloadPolicySchema,
-} from "@ringwall/wire";
-import { acceptPush } from "../../../packages/host/agent/src/guests/accept-push.ts";
+import { EnforcementMode, GuestPushSchema, Protocol, WorkloadPolicySchema } from "@ringwall/wire";
 import { NO_GUESTS } from "../../../packages/host/agent/src/guests/guest-record.ts";
+import { acceptWhole } from "../../../packages/host/agent/src/guests/testing/pushes.ts";
 import type { GuestBinding } from "../../../packages/host/guest-tables/src/guest-backend.ts";
 import { NftablesGuestBackend } from "../../../packages/host/guest-tables/src/table/nftables-guest-backend.ts";
 
@@ -42,7 +36,7 @@ async function install(bindings: ReadonlyMap<string, GuestBinding>): Promise<voi
 let state = NO_GUESTS;
 let bindings = new Map<string, GuestBinding>();
 for (const file of process.argv.slice(2)) {
-  state = acceptPush(state, state, fromBinary(GuestPushSchema, readFileSync(file))).state;
+  state = acceptWhole(state, fromBinary(GuestPushSchema, readFileSync(file))).state;
   bindings = new Map(
     [...state.guests].map(([workload, { body }], index) => [
       `10.244.0.${index + 2}`,
@@ -75,7 +69,7 @@ async function timeUpdate(peer: number): Promise<number> {
   ];
   const mode = EnforcementMode.ENFORCED;
   const policy = canonical(create(WorkloadPolicySchema, { mode, inboundRules }));
-  const rules = { digest: bodyDigest(policy), manifest: create(BodyManifestSchema), policy };
+  const rules = { digest: bodyDigest(policy), policy };
   const startMs = performance.now();
   await install(new Map([...bindings, ["10.244.1.2", { workload: "probe", rules }]]));
   return Math.round(performance.now() - startMs);

@@ -1,5 +1,4 @@
 import { fromBinary } from "@bufbuild/protobuf";
-import { steppedGuests } from "@ringwall/rendered";
 import { names, type StreamName, streamSettings } from "@ringwall/streams";
 import { DownSchema, UpSchema, VersionRecordSchema } from "@ringwall/wire";
 
@@ -87,7 +86,10 @@ export class Tally {
     counts.down += 1;
     counts.bytes += payload.length;
     if (body.case !== "guests") return;
-    counts.guests += body.value.heads.length + body.value.steps.flatMap(steppedGuests).length;
+    const bits = body.value.advances
+      .flatMap(({ guests }) => [...guests])
+      .map((byte) => byte.toString(2));
+    counts.guests += body.value.heads.length + bits.join("").replaceAll("0", "").length;
   }
 
   addUp(host: string, payload: Uint8Array): void {

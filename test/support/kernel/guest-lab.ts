@@ -2,11 +2,10 @@
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { fromBinary } from "@bufbuild/protobuf";
 import { NftablesGuestBackend } from "@ringwall/agent";
 import { inNetns, Netlab } from "@ringwall/devenv";
-import { bodyDigest, type Canonical, content } from "@ringwall/rendered";
-import { BodyManifestSchema, type WorkloadPolicy } from "@ringwall/wire";
+import { bodyDigest, type Canonical } from "@ringwall/rendered";
+import type { WorkloadPolicy } from "@ringwall/wire";
 import { runIn } from "./packet-probes.ts";
 
 type GuestTable = Parameters<NftablesGuestBackend["install"]>[0];
@@ -82,9 +81,7 @@ const RETRY_MS = 30_000;
 
 /** Returns the guest body of a policy. */
 export function guestBody(policy: Canonical<WorkloadPolicy>): GuestBody {
-  const { digest, objects } = content(policy);
-  const manifest = fromBinary(BodyManifestSchema, objects.get(digest) ?? new Uint8Array());
-  return { digest: bodyDigest(policy), manifest, policy };
+  return { digest: bodyDigest(policy), policy };
 }
 
 /** Returns the addresses of a machine as peers of a rule. */

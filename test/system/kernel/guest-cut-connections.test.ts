@@ -4,7 +4,7 @@ import type { Canonical } from "@ringwall/rendered";
 import { eventually } from "@ringwall/testkit";
 import { EnforcementMode, type WorkloadPolicy } from "@ringwall/wire";
 import { afterAll, afterEach, beforeAll, expect, it, onTestFinished } from "vitest";
-import { createStandIn } from "../../../packages/host/guest-tables/src/guest-body.ts";
+import { standInFor } from "../../../packages/host/guest-tables/src/guest-body.ts";
 import { FaultyConntrack } from "../../support/kernel/deferred-work.ts";
 import { ADDRESSES, GuestLab, guestBody, tableOf } from "../../support/kernel/guest-lab.ts";
 import { OpenConnections } from "../../support/kernel/open-connections.ts";
@@ -40,7 +40,7 @@ kernelSuite("a quarantined guest's open connections", () => {
 
   it.each([
     ["has no policy", "closed"],
-    ["has a stand-in", createStandIn(EnforcementMode.ENFORCED).policy],
+    ["has a stand-in", standInFor(EnforcementMode.ENFORCED).policy],
   ] as const)("stay cut if the next agent %s for the guest", async (_, next) => {
     const first = lab.backend();
     await first.install(tableOf({ [GUEST]: OPEN }, false));

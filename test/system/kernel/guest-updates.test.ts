@@ -168,10 +168,6 @@ const ONE_PEER_EACH = versionsOf({ rules: false, members: false }, anyAction, ["
 );
 const two = (each: fc.Arbitrary<Round["versions"]>) => fc.tuple(each, each);
 
-/**
- * With `mayLose`, a packet that both versions allow may be dropped if its peer joins or leaves a rule of
- * that direction. "Changes" in the README of the guests' table has the reason.
- */
 const CASES = [
   { name: "each peer joins or leaves one rule", rounds: ONE_PEER_EACH.map(withOwnHostSets) },
   { name: "only rules change", rounds: versionsOf({ rules: true, members: false }).map(alone) },
@@ -179,19 +175,16 @@ const CASES = [
   {
     name: "the members of all rules change",
     rounds: versionsOf(MEMBERS).map(alone),
-    mayLose: true,
   },
-  { name: "rules and members change", rounds: versionsOf(BOTH).map(alone), mayLose: true },
-  { name: "shared rules change", rounds: versionsOf(BOTH).map(amongSimilar), mayLose: true },
+  { name: "rules and members change", rounds: versionsOf(BOTH).map(alone) },
+  { name: "shared rules change", rounds: versionsOf(BOTH).map(amongSimilar) },
   {
     name: "a guest changes its body",
     rounds: two(versionsOf(MEMBERS)).map(betweenBodies),
-    mayLose: true,
   },
   {
     name: "a guest changes its allow rules' body",
     rounds: two(INBOUND_ALLOWS).map(betweenBodies),
-    mayLose: true,
   },
 ];
 
@@ -206,13 +199,6 @@ function allows(rules: Rules, probe: Probe): boolean {
     { direction, protocol: Protocol.UDP, port: probe.port },
     ({ peerCidrs }) => includes(peerCidrs, probe),
   ).allowed;
-}
-
-function changesMembership([before, after]: Round["versions"], probe: Probe): boolean {
-  return before.some(([direction, , , , peers], at) => {
-    const nextPeers = after[at]?.[4] ?? [];
-    return direction === probe.direction && includes(peers, probe) !== includes(nextPeers, probe);
-  });
 }
 
 kernelSuite("a guest under a flood of probes", () => {
@@ -287,16 +273,15 @@ kernelSuite("a guest under a flood of probes", () => {
   it.each(CASES)(
     "gets the old or the new verdict while $name",
     { timeout: 60_000 + ROUNDS * 10_000 },
-    async ({ rounds, mayLose = false }) => {
+    async ({ rounds }) => {
       for (const round of await fc.sample(rounds, { seed: SEED, numRuns: ROUNDS })) {
         await updateUnderFlood(round);
         const { arrived, passed } = await finalCounts();
         const wrong = PROBES.flatMap((probe) => {
           const [sent = 0, admitted = 0] = [arrived.get(probe.key), passed.get(probe.key)];
           const [before, after] = round.versions.map((rules) => allows(rules, probe));
-          const isExcused = mayLose && admitted > 0 && changesMembership(round.versions, probe);
           const isLeaked = !before && !after && admitted > 0;
-          const isLost = before && after && admitted < sent && !isExcused;
+          const isLost = before && after && admitted < sent;
           return isLeaked || isLost
             ? `${probe.key} ${isLost ? "lost" : "leaked"}: ${admitted} of ${sent} passed`
             : [];

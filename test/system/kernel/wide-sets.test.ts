@@ -1,4 +1,4 @@
-// A node's agent starts and stops taking wide sets, while its pods keep calling.
+// The peer of a wide set is replaced, also after a restart of the node's agent, while its pods keep calling.
 import { randomUUID } from "node:crypto";
 import { api } from "@ringwall/bus";
 import { WIDE_SETS_ID } from "@ringwall/rendered";
@@ -9,7 +9,6 @@ import { callsDuring, RouteFleet } from "../../support/kernel/route-fleet.ts";
 import { RouteGuest } from "../../support/kernel/route-guest.ts";
 import { pod } from "../../support/kubernetes/route-objects.ts";
 import { startCluster } from "../../support/plane/cluster.ts";
-import { WHOLE_BODIES_AGENT } from "../../support/reduced-agents/mains.ts";
 import { kernelSuite } from "./kernel-suite.ts";
 
 const POLL = { timeout: 100_000, interval: 200 };
@@ -32,8 +31,7 @@ rules: [{ peers: [{ workloads: { app: [monitor, blue, green] } }], entries: [tcp
 `;
 
 kernelSuite("a peer of every pod", () => {
-  it("is followed with and without wide sets, and no verdict is wrong meanwhile", async () => {
-    const reduced = { main: WHOLE_BODIES_AGENT, args };
+  it("is followed without new versions, and no verdict is wrong meanwhile", async () => {
     await using cluster = await startCluster();
     const { server, environment } = cluster;
     for (const name of ["pay", "ops"]) server.put({ kind: "Namespace", metadata: { name } });
@@ -43,7 +41,7 @@ kernelSuite("a peer of every pod", () => {
       plane: { settings },
     });
     const { plane } = fleet;
-    const node = await fleet.add("node-1", { isNode: true, agent: reduced });
+    const node = await fleet.add("node-1", { isNode: true, agent: { args } });
     await fleet.ringwall("apply -f -", DOCUMENTS);
     const attach = async (name: string) =>
       RouteGuest.start(await fleet.net.addHost(name, []), node, 31, {
@@ -96,13 +94,7 @@ kernelSuite("a peer of every pod", () => {
       expect(await former.peer.try(call, 300)).toBe("silent");
       return (await policyOf("pay_db"))?.version !== before?.version;
     };
-    const hasWideSets = async () => (await policyOf(WIDE_SETS_ID))?.inboundRules.length === 1;
-    const switchAgent = async (agent: { main?: string; args: string[] }) => {
-      await node.stopAgent();
-      node.startAgent(agent);
-      await expect.poll(hasWideSets, POLL).toBe(agent !== reduced);
-      await plane.synced(WORKLOADS);
-    };
+    expect((await policyOf(WIDE_SETS_ID))?.inboundRules).toHaveLength(1);
 
     const denied = new Set<string>();
     let isDone = false;
@@ -110,13 +102,12 @@ kernelSuite("a peer of every pod", () => {
       while (!isDone) denied.add(await stranger.peer.try(call, 100));
     })();
     const allowed = await callsDuring(monitor, call, async () => {
-      expect(await replaceSpare()).toBe(true);
-      await switchAgent({ args });
       expect(await replaceSpare()).toBe(false);
-      await switchAgent({ args });
+      await node.stopAgent();
+      node.startAgent({ args });
+      await plane.synced(WORKLOADS);
       expect(await replaceSpare()).toBe(false);
-      await switchAgent(reduced);
-      expect(await replaceSpare()).toBe(true);
+      expect(await replaceSpare()).toBe(false);
     }).finally(() => {
       isDone = true;
       return probing;

@@ -11,11 +11,17 @@ export interface PolicyPosition {
   readonly inputs: Inputs | undefined;
 }
 
-/**
- * Says why a pushed policy must not replace the one that the agent has, for a host or a guest.
- * Returns undefined if it may.
- */
+type Version = Omit<PolicyPosition, "digest">;
+
+/** Says why a pushed policy must not replace the one that the agent has. Returns undefined if it may. */
 export function staleReason(have: PolicyPosition, push: PolicyPosition): string | undefined {
+  const isSameVersion = push.epoch === have.epoch && push.version === have.version;
+  const hasOtherBody = isSameVersion && push.digest !== have.digest;
+  return olderReason(have, push) ?? (hasOtherBody ? otherDigestReason(push) : undefined);
+}
+
+/** Like `staleReason`, without comparing the bodies. */
+export function olderReason(have: Version, push: Version): string | undefined {
   // A newer epoch does not justify older inputs: the sending gateway may not know yet what has been
   // applied in the meantime.
   if (isBelow(push.inputs, have.inputs)) {
@@ -26,18 +32,11 @@ export function staleReason(have: PolicyPosition, push: PolicyPosition): string 
   if (push.version < have.version) {
     return `push has version ${push.version}, the agent has ${have.version}`;
   }
-  if (push.version === have.version && push.digest !== have.digest) {
-    return `version ${push.version} has a different digest on this agent`;
-  }
   return undefined;
 }
 
-/** Like `staleReason`, for a guest. Newer wide sets give its version another body. */
-export function staleGuestReason(have: PolicyPosition, push: PolicyPosition): string | undefined {
-  const mayHaveNewSets = push.inputs?.wideSets !== undefined && isBelow(have.inputs, push.inputs);
-  if (!mayHaveNewSets) return staleReason(have, push);
-  const { epoch, version, inputs } = push;
-  return staleReason(have, { epoch, version, inputs, digest: have.digest });
+export function otherDigestReason({ version }: Version): string {
+  return `version ${version} has a different digest on this agent`;
 }
 
 function formatInputs(inputs: Inputs | undefined): string {

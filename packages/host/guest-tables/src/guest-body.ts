@@ -1,15 +1,9 @@
 import { create } from "@bufbuild/protobuf";
-import {
-  bodyDigest,
-  type Canonical,
-  canonical,
-  manifestOf,
-  setsByDigest,
-} from "@ringwall/rendered";
+import { bodyDigest, type Canonical, canonical } from "@ringwall/rendered";
 import {
   type BodyDigest,
-  type BodyManifest,
   EnforcementMode,
+  memoize,
   Protocol,
   RuleAction,
   RuleDirection,
@@ -18,33 +12,42 @@ import {
   WorkloadPolicySchema,
 } from "@ringwall/wire";
 
-/** A policy body of one or more guests. Guests with the same digest share one object. */
+/** A policy body of one or more guests. */
 export interface GuestBody {
+  /** Computed when it is first read. A change of peers or ports reaches the kernel without it. */
   readonly digest: BodyDigest;
-  /** Names each rule's peer set by digest, so that equal sets are found without comparing them. */
-  readonly manifest: BodyManifest;
-  /** The assembled body. Its version has no meaning. */
+  /** Its version has no meaning. */
   readonly policy: Canonical<WorkloadPolicy>;
 }
 
-/** A body with the sets that it refers to. */
-export interface BodyWithSets extends GuestBody {
-  /** By hex digest. */
-  readonly sets: ReadonlyMap<string, Canonical<string[]>>;
+class PolicyBody implements GuestBody {
+  readonly policy: Canonical<WorkloadPolicy>;
+
+  constructor(policy: Canonical<WorkloadPolicy>) {
+    this.policy = policy;
+  }
+
+  get digest(): BodyDigest {
+    return bodyDigest(this.policy);
+  }
 }
 
-/** Indexes the sets of a policy by digest. */
-export function createBodyWithSets(policy: Canonical<WorkloadPolicy>): BodyWithSets {
-  // A decoded manifest would keep the buffer of its whole push in memory.
-  const manifest = manifestOf(policy);
-  return { digest: bodyDigest(policy), manifest, policy, sets: setsByDigest(policy) };
-}
+/** Returns the one body of a policy object. */
+export const guestBody: (policy: Canonical<WorkloadPolicy>) => GuestBody = memoize(
+  (policy: Canonical<WorkloadPolicy>) => new PolicyBody(policy),
+);
 
 /**
  * Returns the body for a guest whose own is damaged or refused. It has the same mode and denies
  * both directions. Leaving the guest out would open it if it is exempt.
  */
-export function createStandIn(mode: EnforcementMode): BodyWithSets {
+export function standInFor(mode: EnforcementMode): GuestBody {
+  return standIns.getOrInsertComputed(mode, createStandIn);
+}
+
+const standIns = new Map<EnforcementMode, GuestBody>();
+
+function createStandIn(mode: EnforcementMode): GuestBody {
   const closesOutbound = {
     match: { ruleId: "closed-out/any", protocol: Protocol.ANY, peerCidrs: ["0.0.0.0/0", "::/0"] },
     direction: RuleDirection.OUTBOUND,
@@ -53,12 +56,13 @@ export function createStandIn(mode: EnforcementMode): BodyWithSets {
     order: 1,
   };
   const policy = canonical(create(WorkloadPolicySchema, { mode, orderedRules: [closesOutbound] }));
-  return createBodyWithSets(policy);
+  return guestBody(policy);
 }
 
-const CLOSING_DIGEST = createStandIn(EnforcementMode.ENFORCED).digest;
+const CLOSING_DIGEST = standInFor(EnforcementMode.ENFORCED).digest;
 
 /** True for the stand-in of an enforced guest. */
-export function isClosingStandIn({ digest }: GuestBody): boolean {
-  return digest === CLOSING_DIGEST;
+export function isClosingStandIn(body: GuestBody): boolean {
+  const { inboundRules, orderedRules } = body.policy;
+  return inboundRules.length === 0 && orderedRules.length === 1 && body.digest === CLOSING_DIGEST;
 }

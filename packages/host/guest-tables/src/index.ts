@@ -13,10 +13,9 @@ export {
   type VmState,
 } from "./guest-backend.ts";
 export {
-  type BodyWithSets,
-  createBodyWithSets,
-  createStandIn,
   type GuestBody,
+  guestBody,
+  standInFor,
 } from "./guest-body.ts";
 export type { GuestSurvey } from "./guest-survey.ts";
 export { parseAnySource } from "./sources/any-source.ts";

@@ -71,7 +71,7 @@ export {
   type ReadOwnAddresses,
   untranslatedChain,
 } from "./table/own-endpoints.ts";
-export { type PolicyRule, policyRules } from "./table/policy-rules.ts";
+export { type PolicyRule, policyRules, toPolicyRule } from "./table/policy-rules.ts";
 export { compileRoute, type OwnHost, REJECTIONS, type RouteChains } from "./table/route-chains.ts";
 export { clusterPortsOf, type RouteShare, routeShares } from "./table/route-shares.ts";
 export { SET_KINDS, tieredPath } from "./table/rule-chains.ts";

@@ -22,6 +22,11 @@ export interface BodyRule extends DecisionRule {
   readonly hasUnknownProtocol?: true;
 }
 
+/** Returns an entry of a canonical policy's rule lists as `bodyRules` has it. Undefined for a marker. */
+export function bodyRule(rule: ResolvedRule | OrderedRule): BodyRule | undefined {
+  return "ruleId" in rule && isMarker(rule) ? undefined : toBodyRule(rule);
+}
+
 const toBodyRule = memoize(
   (rule: ResolvedRule | OrderedRule): BodyRule =>
     "ruleId" in rule ? fromInboundRule(rule) : fromOrderedRule(rule),

@@ -16,7 +16,7 @@ export {
   SCHEMA_LEVEL,
   schemaLevelOfRules,
 } from "../schema-level.ts";
-export { type BodyRule, bodyRules, rulesInOrder } from "./body-rules.ts";
+export { type BodyRule, bodyRule, bodyRules, rulesInOrder } from "./body-rules.ts";
 export {
   appliesTo,
   compareRules,

@@ -82,14 +82,14 @@ export class BodyCache {
 
   /** Keeps a body and its parts in memory, used or not, until each call is undone by `unpin`. */
   pin(digest: string): void {
-    this.#pinned.addHost(digest);
+    this.#pinned.addGuest(digest);
     const body = this.#cache.get(digest);
     if (body !== undefined && this.#pinned.offer(body)) this.#cache.delete(digest);
   }
 
   /** Returns a body to the cache, where the claims of a host that reconnects still find it. */
   unpin(digest: string): void {
-    const body = this.#pinned.removeHost(digest);
+    const body = this.#pinned.removeGuest(digest);
     if (body !== undefined) this.#cache.set(digest, body);
   }
 

@@ -66,7 +66,7 @@ describe("after a long idle time", () => {
   });
 });
 
-it("pins no body beyond its limit, until the last host of another has let it go", () => {
+it("pins no body beyond its limit, until the last guest of another has let it go", () => {
   const held = (rendered: typeof BEFORE): Body => ({
     digest: bodyDigest(rendered),
     policy: rendered,
@@ -77,9 +77,9 @@ it("pins no body beyond its limit, until the last host of another has let it go"
   });
   const [first, second] = [held(BEFORE), held(AFTER)];
   const pinned = new PinnedBodies(BODY_OVERHEAD_BYTES);
-  for (const { digest } of [first, first, second]) pinned.addHost(digest);
+  for (const { digest } of [first, first, second]) pinned.addGuest(digest);
   expect([pinned.offer(first), pinned.offer(second)]).toEqual([true, false]);
-  expect(pinned.removeHost(first.digest)).toBeUndefined();
-  expect(pinned.removeHost(first.digest)).toBe(first);
+  expect(pinned.removeGuest(first.digest)).toBeUndefined();
+  expect(pinned.removeGuest(first.digest)).toBe(first);
   expect([pinned.weight, pinned.offer(second)]).toEqual([0, true]);
 });

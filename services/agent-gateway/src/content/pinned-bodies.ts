@@ -7,8 +7,8 @@ import { BODY_OVERHEAD_BYTES, type Body, MEMORY_PER_BYTE } from "./body.ts";
  */
 export class PinnedBodies {
   readonly #limitBytes: number;
-  /** The number of hosts that hold each body, whether or not it is kept here. */
-  readonly #hosts = new Map<string, number>();
+  /** The number of guests that have each body, whether or not it is kept here. */
+  readonly #guests = new Map<string, number>();
   readonly #bodies = new Map<string, Body>();
   readonly #parts = new Map<string, Uint8Array>();
   /** For each part: the number of kept bodies that have it. */
@@ -33,13 +33,13 @@ export class PinnedBodies {
     return this.#parts.get(digest);
   }
 
-  addHost(digest: string): void {
-    addCount(this.#hosts, digest, 1);
+  addGuest(digest: string): void {
+    addCount(this.#guests, digest, 1);
   }
 
-  /** Returns the body if it was kept and this was its last host. */
-  removeHost(digest: string): Body | undefined {
-    const body = addCount(this.#hosts, digest, -1) > 0 ? undefined : this.#bodies.get(digest);
+  /** Returns the body if it was kept and this was its last guest. */
+  removeGuest(digest: string): Body | undefined {
+    const body = addCount(this.#guests, digest, -1) > 0 ? undefined : this.#bodies.get(digest);
     if (body === undefined) return undefined;
     this.#bodies.delete(digest);
     this.#weight -= BODY_OVERHEAD_BYTES;
@@ -53,7 +53,7 @@ export class PinnedBodies {
 
   /** Keeps a body that is not kept yet, if a host holds it and there is room. Returns true if so. */
   offer(body: Body): boolean {
-    if (!this.#hosts.has(body.digest) || this.#weight >= this.#limitBytes) return false;
+    if (!this.#guests.has(body.digest) || this.#weight >= this.#limitBytes) return false;
     this.#bodies.set(body.digest, body);
     this.#weight += BODY_OVERHEAD_BYTES;
     for (const [part, bytes] of body.parts) {

@@ -1,18 +1,25 @@
 import { hash } from "node:crypto";
-import { bodyDigestBytes, type ContentSet, listedSets, withWideSets } from "@ringwall/rendered";
-import { fromHex, memoize } from "@ringwall/wire";
+import {
+  type Canonical,
+  type ContentSet,
+  listedSets,
+  RulePool,
+  withWideSets,
+} from "@ringwall/rendered";
+import { fromHex, memoize, type WorkloadPolicy } from "@ringwall/wire";
 import type { Body } from "./body.ts";
-import type { BodyObjects } from "./body-objects.ts";
 
 /** The length of a set's fingerprint in STATUS, in hex digits: half for its name, and half for its members. */
 const FINGERPRINT_DIGITS = 16;
 const HALF = FINGERPRINT_DIGITS / 2;
 
+const RULES = new RulePool();
+
 /** Stands for sets that a host has not acknowledged in its session. No list has it. */
 export const UNKNOWN_FINGERPRINT: Uint8Array<ArrayBuffer> = new Uint8Array(HALF);
 
 /** The wide sets that one body names, with the members that they have in one render. */
-export interface NamedSets extends Pick<BodyObjects, "digests" | "sets"> {
+export interface NamedSets {
   /** `BodyObjects.wideNames` of that body. */
   readonly names: string;
   /** Equal for equal names and members. */
@@ -32,9 +39,10 @@ export class WideList {
   readonly #fingerprints: ReadonlyMap<string, string>;
   readonly #selections = new Map<string, NamedSets | undefined>();
 
-  /** Returns the digest of a body with these sets. Call it only if `select` finds them all. */
-  readonly wholeDigest: (body: Body) => Uint8Array<ArrayBuffer> = memoize(({ policy }: Body) =>
-    bodyDigestBytes(withWideSets(policy, (name) => this.#sets.get(name)?.members)),
+  /** Returns a body's policy with these sets. Call it only if `select` finds them all. */
+  readonly join: (policy: WorkloadPolicy) => Canonical<WorkloadPolicy> = memoize(
+    (policy: WorkloadPolicy) =>
+      withWideSets(policy, (name) => this.#sets.get(name)?.members, RULES),
   );
 
   constructor({ digest, policy }: Body) {
@@ -66,13 +74,7 @@ export class WideList {
     }
     const digests = [...sets.values()].map(({ digest }) => digest);
     const digest = hash("sha256", `${names} ${digests}`);
-    return {
-      names,
-      digest,
-      sets,
-      digests: new Set(digests),
-      fingerprints: [...sets].map(fingerprintOf),
-    };
+    return { names, digest, fingerprints: [...sets].map(fingerprintOf) };
   }
 }
 

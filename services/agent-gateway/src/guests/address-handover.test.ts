@@ -60,7 +60,7 @@ class Shop extends GuestScene {
 
   /** Returns the addresses that the host was last told a guest has. */
   told(guest = JOB): string[] | undefined {
-    const heads = this.pushes().flatMap((push) => push.heads);
+    const heads = this.pushes().flatMap((push) => push.guests);
     return heads.findLast(({ workload }) => workload === guest)?.addresses;
   }
 }
@@ -159,7 +159,7 @@ describe("an address that a container guest gives up", () => {
     shop.settle();
     expect([shop.told(), shop.told(VM)]).toEqual([undefined, ["10.9.0.2"]]);
     shop.render(allowing(), [DB]);
-    expect(shop.push().heads).toMatchObject([
+    expect(shop.push().guests).toMatchObject([
       { workload: JOB, addresses: [] },
       { workload: DB, version: 2n },
     ]);
@@ -215,7 +215,7 @@ describe("an address that a peer's policy gains", () => {
     shop.bench.wait(20_000);
     expect(shop.pushes()).toEqual([]);
     shop.render(allowing(), [NEW]);
-    expect(shop.push().heads.map(({ workload }) => workload)).toEqual([DB, NEW]);
+    expect(shop.push().guests.map(({ workload }) => workload)).toEqual([NEW, DB]);
   });
 
   it("is not allowed while the guest that has gained it waits for its version", () => {

@@ -45,7 +45,7 @@ describe("a push of guests", () => {
     scene.render(TEN, ids(2));
     scene.hello();
     const push = scene.push();
-    expect(push.manifests).toHaveLength(1);
+    expect([push.rules.length, push.bodies.length]).toEqual([1, 1]);
     expect(setsOf(push)).toEqual([[false, 10, 0]]);
     expect(push.networks?.cidrs).toEqual(["10.244.0.0/24", "fd00::/64"]);
     expect(push.inputs).toHaveLength(1);
@@ -66,8 +66,8 @@ describe("a push of guests", () => {
     scene.ack();
     scene.admit("pod-0", { addresses: "10.244.0.9" });
     expect(scene.pushes()).toMatchObject([
-      { manifests: [], sets: [], heads: [{ workload: "pod-1" }] },
-      { manifests: [], sets: [], heads: [{ version: 1n, addresses: ["10.244.0.9"] }] },
+      { bodies: [], sets: [], heads: [{ workload: "pod-1" }] },
+      { bodies: [], sets: [], heads: [{ version: 1n, addresses: ["10.244.0.9"] }] },
     ]);
     expect(scene.push().networks).toBeUndefined();
   });
@@ -87,7 +87,6 @@ describe("a push of guests", () => {
     scene.render(B, ["pod-0"]);
     scene.ack();
     scene.render(A, ["pod-0"]);
-    expect(scene.push().manifests).toHaveLength(1);
     expect(setsOf(scene.push())).toEqual([[false, 1, 0]]);
   });
 
@@ -96,7 +95,7 @@ describe("a push of guests", () => {
     for (const policy of [B, C, TEN]) scene.render(policy, ["pod-0"]);
     expect(scene.pushes()).toHaveLength(1);
     scene.ack();
-    expect(scene.pushes().map(({ heads }) => heads[0]?.version)).toEqual([2n, 4n]);
+    expect(scene.pushes().map(({ guests }) => guests[0]?.version)).toEqual([2n, 4n]);
   });
 
   it("delivers a change of 1,000 guests on 10 hosts with one push per host", () => {
@@ -115,7 +114,7 @@ describe("a push of guests", () => {
     for (const host of hosts) {
       scene.ack({}, host);
       expect(scene.bench.downs(host)).toHaveLength(1);
-      expect(scene.push(host).heads).toHaveLength(100);
+      expect(scene.push(host).guests).toHaveLength(100);
       expect(setsOf(scene.push(host))).toEqual([[true, 1, 0]]);
     }
     expect(scene.bench.convergence()).toMatchObject({ agents: 1000, acked: 1000 });
@@ -137,13 +136,12 @@ describe("a push of guests", () => {
 });
 
 describe("a guest that is not applied", () => {
-  it("gets a refused body once more, whole, and is then parked while the others go ahead", () => {
+  it("gets a refused body once more, and is then parked while the others go ahead", () => {
     const scene = syncedGuests(TEN, ids(2));
     scene.register("newcomer");
     scene.render(ELEVEN, ids(2));
     scene.ack(exception("pod-0", AckStatus.REFUSED, "nft: no"));
-    expect(scene.push().heads).toMatchObject([{ workload: "pod-0" }]);
-    expect(setsOf(scene.push())).toEqual([[false, 11, 0]]);
+    expect(scene.push().guests).toMatchObject([{ workload: "pod-0", policy: ELEVEN }]);
     scene.ack(exception("pod-0", AckStatus.REFUSED, "nft: no"));
     scene.beat(20);
     expect(scene.pushes()).toHaveLength(2);
@@ -171,7 +169,7 @@ describe("a guest that is not applied", () => {
     scene.render(ELEVEN, ["pod-0"]);
     scene.ack();
     scene.bench.wait(100);
-    expect(scene.push()).toMatchObject({ gone: ["pod-1"], heads: [{ workload: "pod-0" }] });
+    expect(scene.push()).toMatchObject({ gone: ["pod-1"], guests: [{ workload: "pod-0" }] });
     scene.clear();
     scene.beat(10);
     expect(scene.push()).toMatchObject({ gone: ["pod-1"], networks: { cidrs: [] } });
@@ -194,11 +192,11 @@ describe("a guest that is not applied", () => {
 describe("claims for guests", () => {
   const SIMULATING = canonical({ ...A, mode: EnforcementMode.SIMULATION });
 
-  it("spare the objects that the host holds, but every head is sent again", () => {
+  it("spare the sets that the host holds, but every head is sent again", () => {
     const scene = syncedGuests(TEN, ["pod-0"], { addresses: "10.244.0.2" });
     scene.hello({ claims: [{ workload: "pod-0", claim: claim(TEN, 1) }] });
     expect(scene.pushes()).toMatchObject([
-      { manifests: [], sets: [], heads: [{ version: 1n, addresses: ["10.244.0.2"] }] },
+      { sets: [{ added: [] }], heads: [{ version: 1n, addresses: ["10.244.0.2"] }] },
     ]);
   });
 
@@ -219,7 +217,10 @@ describe("claims for guests", () => {
       { workload: "pod-0", version: 1n },
       { workload: "pod-1", version: 3n },
     ]);
-    expect(setsOf(scene.push())).toEqual([[true, 1, 0]]);
+    expect(setsOf(scene.push())).toEqual([
+      [true, 0, 0],
+      [true, 1, 0],
+    ]);
   });
 
   it("may follow the Hello, and no guest is pushed before the last has arrived", () => {
@@ -231,7 +232,11 @@ describe("claims for guests", () => {
     expect(scene.bench.last(HOST, "directive")).toBeDefined();
     scene.up({ case: "guestClaims", value: { claims: claims.slice(500) } });
     scene.settle();
-    expect(scene.pushes().map(({ heads, sets }) => [heads.length, sets.length])).toEqual([
+    expect(
+      scene
+        .pushes()
+        .map(({ heads, sets }) => [heads.length, sets.flatMap(({ added }) => added).length]),
+    ).toEqual([
       [500, 0],
       [100, 0],
     ]);
@@ -315,7 +320,7 @@ describe("a commit that must be confirmed", () => {
     scene.bench.feed(commit("rw", 3, "prod", [], { takesBack: commitId(2) }));
     scene.commit = 3;
     scene.render(A, ["pod-0"]);
-    expect(scene.push().heads).toMatchObject([{ version: 3n }]);
+    expect(scene.push().guests).toMatchObject([{ version: 3n }]);
   });
 
   it("is not pushed to a guest after its deadline", () => {

@@ -31,7 +31,7 @@ function addCommit(scene: GuestScene): void {
 }
 
 function pushed(scene: GuestScene): string[][] {
-  return scene.pushes().map(({ heads }) => heads.map(({ workload }) => workload).sort());
+  return scene.pushes().map(({ guests }) => guests.map(({ workload }) => workload).sort());
 }
 
 describe("a batch of several records", () => {
@@ -80,7 +80,7 @@ describe("a commit that slow services deliver", () => {
       scene.render(B, members, scene.revision, { more: pod !== PODS.at(-1) });
       scene.bench.wait(900);
     }
-    const sizes = hosts.map((host) => scene.pushes(host).map(({ heads }) => heads.length));
+    const sizes = hosts.map((host) => scene.pushes(host).map(({ guests }) => guests.length));
     expect(sizes).toEqual(hosts.map(() => [PODS.length]));
   });
 

@@ -1,3 +1,4 @@
+import { GuestEncoder } from "@ringwall/rendered";
 import {
   AckStatus,
   AgentState,
@@ -25,7 +26,7 @@ import type { HostedGuests, PushInFlight, SentHead } from "./hosted-guests.ts";
 /** A host gets one heartbeat interval to answer a push or send its claims, and at least this long. */
 const MIN_PATIENCE_MS = 5000;
 
-const STEPS_REJECTED_DETAIL = "a change of peers does not fit the policy that the agent has";
+const LACKS_BASE_DETAIL = "the agent lacks an earlier change of its guests";
 
 interface GuestAcksDeps {
   readonly context: GatewayContext;
@@ -61,19 +62,17 @@ export class GuestAcks {
     const flight = hosted.inFlight;
     if (flight?.seq !== Number(ack.seq)) return;
     hosted.inFlight = undefined;
-    const isApplied = ack.exceptions.length === 0 && !ack.stepsRejected;
+    const isApplied = ack.exceptions.length === 0 && !ack.lacksBase;
+    // Only a refusal shows that the agent has put a policy together.
+    if (ack.lacksBase || ack.exceptions.some((each) => each.ack?.status !== AckStatus.REFUSED))
+      hosted.encoder = new GuestEncoder();
     this.#deps.traces.endGuestPush(flight.span, isApplied ? undefined : UNACKNOWLEDGED);
     const exceptions = new Map(ack.exceptions.map((each) => [each.workload, each]));
     for (const sent of flight.heads) {
       const exception = exceptions.get(sent.guest.agent.workload);
       exceptions.delete(sent.guest.agent.workload);
-      if (sent.isStep && ack.stepsRejected) {
-        this.#settle(
-          hosted,
-          flight,
-          sent,
-          ackOf(sent, AckStatus.OUT_OF_STEP, STEPS_REJECTED_DETAIL),
-        );
+      if (ack.lacksBase) {
+        this.#settle(hosted, flight, sent, ackOf(sent, AckStatus.OUT_OF_STEP, LACKS_BASE_DETAIL));
         continue;
       }
       const isRefused = exception?.ack?.status === AckStatus.REFUSED;
@@ -150,6 +149,7 @@ export class GuestAcks {
     const { context, reconciler, traces } = this.#deps;
     traces.endGuestPush(span, UNACKNOWLEDGED);
     hosted.inFlight = undefined;
+    hosted.encoder = new GuestEncoder();
     hosted.networks = undefined;
     hosted.addresses = undefined;
     hosted.closesForeign = new Map();

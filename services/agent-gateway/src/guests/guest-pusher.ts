@@ -1,8 +1,10 @@
-import { AgentState, EnforcementMode } from "@ringwall/wire";
+import { type GuestToSend, setsByDigest } from "@ringwall/rendered";
+import { AgentState, EnforcementMode, memoize } from "@ringwall/wire";
 import { objectsOf } from "../content/body-objects.ts";
 import type { PolicyCaches } from "../content/policy-caches.ts";
 import type { GatewayContext } from "../context.ts";
-import { GUEST_PUSH_BYTES, GUESTS_PER_PUSH, MESSAGE_BYTES } from "../limits.ts";
+import { GUEST_PUSH_MEMBERS, GUESTS_PER_PUSH, MESSAGE_BYTES } from "../limits.ts";
+import type { GuestRecord } from "../logs/guest-index.ts";
 import type { Logs } from "../logs/logs.ts";
 import type { ChangeTraces } from "../session/change-traces.ts";
 import { ChunkedSender } from "../session/chunked-sender.ts";
@@ -11,13 +13,13 @@ import type { DuePush, Reconciler } from "../session/reconciler.ts";
 import type { Guest } from "../session/session.ts";
 import type { GuestMarkWriter } from "../status/guest-mark-writer.ts";
 import type { AddressHandover } from "./address-handover.ts";
+import { encodePush, splitList } from "./encode-push.ts";
 import { takeForeignClosing } from "./foreign-closing.ts";
 import type { Gatherer } from "./gatherer.ts";
 import { coverageOf } from "./guest-coverage.ts";
 import { hasDeparted, hasEarlierInstance, recordToSend } from "./guest-decision.ts";
 import type { GuestListings } from "./guest-listings.ts";
 import type { HostedGuests, PushInFlight, ReadyHead, SentHead } from "./hosted-guests.ts";
-import { PushBuilder } from "./push-builder.ts";
 import { areCurrent, cutFor, hasWideSets } from "./wide-delivery.ts";
 
 const NO_BYTES = new Uint8Array();
@@ -166,6 +168,7 @@ export class GuestPusher {
         body: objectsOf(body),
         inputs: cut.value.inputs,
         wideSets: cut.value.wideSets,
+        policy: cut.value.policy,
         enforces: body.policy.mode === EnforcementMode.ENFORCED,
         isWhole: as === "snapshot",
       }
@@ -194,21 +197,24 @@ export class GuestPusher {
     const guests = ready.length + hosted.departed.size + foreign;
     if (guests === 0 && !hasNewNetworks && fleetAddresses === undefined) return;
     const gone = [...hosted.departed].slice(0, GUESTS_PER_PUSH);
-    const builder = new PushBuilder(hosted.objects, content.sets);
-    const heads = this.#addHeads(hosted, ready, builder);
+    const taken = takeForOnePush(ready, hosted);
+    const held = taken.flatMap(([{ placement }, { isWhole }]) =>
+      isWhole || placement.onHost?.wideNames !== "" ? [] : placement.onHost.policy,
+    );
+    const heads = taken.map(([guest, head]) => this.#track(hosted, guest, head));
     for (const guest of gone) {
       hosted.departed.delete(guest);
       hosted.unassigned.delete(guest.agent.workload);
       hosted.setOnHost(guest, undefined);
-      hosted.numbers?.release(guest);
     }
     hosted.networks = networks;
     if (fleetAddresses !== undefined) hosted.addresses = logs.addresses.list;
     const ids = gone.map(({ agent }) => agent.workload);
-    const bytes = builder.finish(ids, hasNewNetworks ? networks : undefined, {
-      ...closing,
-      ...(fleetAddresses && { fleetAddresses }),
-    });
+    const bytes = encodePush(
+      hosted.encoder.encode(taken.map(toSend), ids, held),
+      { ...closing, fleetAddresses, networks: hasNewNetworks ? networks : undefined },
+      content.sets,
+    );
     const span = traces.beginGuestPush(
       hosted.link.agent.workload,
       heads.map(({ push }) => push),
@@ -220,29 +226,15 @@ export class GuestPusher {
     this.#transmit(hosted, hosted.inFlight, bytes);
   }
 
-  /** Moves ready heads into the push until it is full. The others go with the next push. */
-  #addHeads(
-    hosted: HostedGuests,
-    sendable: [Guest, ReadyHead][],
-    builder: PushBuilder,
-  ): SentHead[] {
-    const { reconciler } = this.#deps;
-    const heads: SentHead[] = [];
+  #track(hosted: HostedGuests, guest: Guest, ready: ReadyHead): SentHead {
+    const { head, body, record, inputs, wideSets, isWhole, enforces } = ready;
+    hosted.setReady(guest, undefined);
+    guest.placement.sentInstance = record.instance;
+    guest.placement.sentSets = wideSets;
+    const kind = isWhole || guest.sync.has.version === 0 ? "snapshot" : "delta";
     const seq = hosted.link.sync.seq + 1;
-    const wholeFirst = sendable.sort(([, a], [, b]) => +b.isWhole - +a.isWhole);
-    for (const [guest, ready] of wholeFirst) {
-      if (heads.length >= GUESTS_PER_PUSH || builder.objectBytes >= GUEST_PUSH_BYTES) break;
-      const { head, body, record, inputs, wideSets, isWhole, enforces } = ready;
-      hosted.setReady(guest, undefined);
-      hosted.numbers?.assign(guest);
-      const isStep = builder.add(guest, ready) === "step";
-      guest.placement.sentInstance = record.instance;
-      guest.placement.sentSets = wideSets;
-      const kind = isWhole || guest.sync.has.version === 0 ? "snapshot" : "delta";
-      const push = reconciler.track(guest, { seq, head, kind, enforces }, inputs);
-      heads.push({ guest, body, record, wideSets, push, isStep });
-    }
-    return heads;
+    const push = this.#deps.reconciler.track(guest, { seq, head, kind, enforces }, inputs);
+    return { guest, body, record, wideSets, push };
   }
 
   #transmit(hosted: HostedGuests, flight: PushInFlight, bytes: Uint8Array): void {
@@ -261,4 +253,38 @@ export class GuestPusher {
       this.#transfers.begin(link, { field: "guestChunk", parts: [bytes], trace, isWanted, sent });
     }
   }
+}
+
+type Sendable = readonly [Guest, ReadyHead];
+
+/** Returns the heads that fit into one push. The others go with the next. */
+function takeForOnePush(ready: readonly Sendable[], { encoder }: HostedGuests): Sendable[] {
+  const counted = new Set<string>();
+  let members = 0;
+  return ready.slice(0, GUESTS_PER_PUSH).filter(([, { policy }]) => {
+    if (members >= GUEST_PUSH_MEMBERS) return false;
+    for (const [digest, { length }] of setsOf(policy)) {
+      if (encoder.hasSet(digest) || counted.has(digest)) continue;
+      counted.add(digest);
+      members += length;
+    }
+    return true;
+  });
+}
+
+const setsOf = memoize(setsByDigest);
+const addressesOf = memoize(({ addresses }: GuestRecord) => splitList(addresses));
+
+function toSend([{ agent }, { head, record, inputs, policy }]: Sendable): GuestToSend {
+  const { workload } = agent;
+  const [version, addresses] = [BigInt(head.version), addressesOf(record)];
+  return {
+    workload,
+    epoch: head.epoch,
+    version,
+    inputs,
+    instance: record.instance,
+    addresses,
+    policy,
+  };
 }

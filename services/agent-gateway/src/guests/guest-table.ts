@@ -212,7 +212,6 @@ export class GuestTable {
         onHost: undefined,
         setsOnHost: undefined,
         sentSets: undefined,
-        number: 0,
         hasLeft: false,
       },
     };

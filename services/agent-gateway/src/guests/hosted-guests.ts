@@ -1,3 +1,4 @@
+import { GuestEncoder } from "@ringwall/rendered";
 import type { RecordPosition } from "@ringwall/streams";
 import type { GuestClaims, GuestGap, SourceDrops } from "@ringwall/wire";
 import type { BodyCache } from "../content/body-cache.ts";
@@ -8,8 +9,6 @@ import type { GuestRecord } from "../logs/guest-index.ts";
 import type { Guest, Session } from "../session/session.ts";
 import type { PendingPush, PolicyVersion } from "../session/sync-state.ts";
 import type { GuestPushSpan } from "../session/trace-state.ts";
-import { GuestNumbers } from "./guest-numbers.ts";
-import { HostObjects } from "./host-objects.ts";
 import type { Cut } from "./wide-delivery.ts";
 
 /** A guest's head that may be pushed, and waits for the host's next push. */
@@ -18,7 +17,7 @@ export interface ReadyHead extends Cut {
   readonly record: GuestRecord;
   readonly body: BodyObjects;
   readonly enforces: boolean;
-  /** True if the push must not rely on objects that the host holds. */
+  /** True if the push must not rely on the policy that the host has for the guest. */
   readonly isWhole: boolean;
 }
 
@@ -26,8 +25,6 @@ export interface ReadyHead extends Cut {
 export interface SentHead extends Pick<ReadyHead, "body" | "record" | "wideSets"> {
   readonly guest: Guest;
   readonly push: PendingPush;
-  /** True if the head was sent as part of a GuestStep. */
-  readonly isStep: boolean;
 }
 
 /** The GuestPush that waits for its acknowledgement. */
@@ -49,8 +46,8 @@ export class HostedGuests {
   readonly link: Session;
   /** False if the agent's Hello does not say that it enforces policies for guests. */
   readonly takesGuests: boolean;
-  /** Undefined if the agent takes no steps. */
-  readonly numbers: GuestNumbers | undefined;
+  /** Knows the objects that the agent has. It is replaced when the agent may lack one. */
+  encoder: GuestEncoder = new GuestEncoder();
   /**
    * Guests that the agent may hold but the registry does not assign to it, by id. They get nothing
    * but `gone`. Their state is kept, because a registry that lost data may assign them again.
@@ -64,7 +61,6 @@ export class HostedGuests {
   readonly loading = new Set<Guest>();
   /** Unassigned guests that the next push lists as `gone`. */
   readonly departed = new Set<Guest>();
-  readonly objects: HostObjects;
   /** Number of claims that the agent has announced but not sent yet. */
   claimsDue = 0;
   /** Monotonic time at which the last claims arrived. */
@@ -84,15 +80,15 @@ export class HostedGuests {
   /** From the last GuestAck, by guest. */
   gaps: ReadonlyMap<string, readonly GuestGap[]> = new Map();
   drops: ReadonlyMap<string, readonly SourceDrops[]> = new Map();
+  readonly #bodies: BodyCache;
   readonly #ready = new Map<Guest, ReadyHead>();
   readonly #members = new Map<string, Guest>();
 
   /** `claims` are those of the agent's Hello. */
   constructor(link: Session, claims: GuestClaims | undefined, bodies: BodyCache) {
     this.link = link;
-    this.objects = new HostObjects(bodies);
+    this.#bodies = bodies;
     this.takesGuests = claims !== undefined;
-    this.numbers = claims?.takesSteps === true ? new GuestNumbers() : undefined;
   }
 
   /** The guests that the registry assigns to this host, by id. Each has a row in STATUS. */
@@ -132,8 +128,8 @@ export class HostedGuests {
   setOnHost(guest: Guest, body: BodyObjects | undefined, wideSets?: NamedSets): void {
     const { placement } = guest;
     this.setReady(guest, undefined);
-    this.objects.replace(placement.onHost, body);
-    this.objects.replace(placement.setsOnHost, wideSets);
+    if (body !== undefined) this.#bodies.pin(body.digest);
+    if (placement.onHost !== undefined) this.#bodies.unpin(placement.onHost.digest);
     placement.onHost = body;
     placement.setsOnHost = wideSets;
     placement.claimed = "";

@@ -102,7 +102,7 @@ describe("a guest", () => {
     const scene = twoHosts();
     scene.admit("pod-0", { host: OTHER });
     expect(scene.push(HOST).gone).toEqual(["pod-0"]);
-    expect(scene.push(OTHER).manifests).toHaveLength(1);
+    expect(scene.push(OTHER).bodies).toHaveLength(1);
     expect(scene.bench.status("pod-0")).toMatchObject({ host: OTHER, ackedVersion: 0n });
     scene.ack({}, OTHER);
     expect(scene.bench.state("pod-0")).toBe(AgentState.SYNCED);
@@ -141,7 +141,7 @@ describe("a guest", () => {
     scene.beat(10);
     expect(scene.pushes()).toEqual([]);
     scene.admit("pod-0", { instance: "uid-1" });
-    expect(scene.push()).toMatchObject({ gone: [], manifests: [], heads: [{ version: 1n }] });
+    expect(scene.push()).toMatchObject({ gone: [], bodies: [], guests: [{ version: 1n }] });
   });
 
   it.each([

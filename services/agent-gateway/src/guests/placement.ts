@@ -23,8 +23,6 @@ export interface GuestPlacement {
   setsOnHost: NamedSets | undefined;
   /** The wide sets of the last head sent. */
   sentSets: NamedSets | undefined;
-  /** `GuestHead.number`; 0 before the first head, or if the agent takes no steps. */
-  number: number;
   /** True if this gateway has read the record that removes the guest. */
   hasLeft: boolean;
 }

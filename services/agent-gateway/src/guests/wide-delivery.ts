@@ -1,7 +1,8 @@
 /** Decides which wide sets and inputs go with a guest's head. See docs/adr/0023-wide-sets-have-no-versions.md. */
 import { failure, type Result, success } from "@ringwall/basics";
+import type { Canonical } from "@ringwall/rendered";
 import { wideSetsOf } from "@ringwall/streams";
-import type { Inputs } from "@ringwall/wire";
+import type { Inputs, WorkloadPolicy } from "@ringwall/wire";
 import type { BodyObjects } from "../content/body-objects.ts";
 import type { NamedSets } from "../content/wide-list.ts";
 import { withoutWideSets } from "../logs/delivery-log.ts";
@@ -13,6 +14,8 @@ export interface Cut {
   readonly inputs: Inputs;
   /** Undefined if the body names none. */
   readonly wideSets: NamedSets | undefined;
+  /** Has the members of those sets. */
+  readonly policy: Canonical<WorkloadPolicy>;
 }
 
 /** True if the body that the host has for a guest names wide sets. A claim shows that by its inputs. */
@@ -32,21 +35,19 @@ export function areCurrent(sets: NamedSets | undefined, { versions }: Logs): boo
 }
 
 /** Returns what goes with the body of a guest's head, or why the body must not be sent now. */
-export function cutFor(guest: Guest, { wideNames }: BodyObjects, logs: Logs): Result<Cut> {
+export function cutFor(guest: Guest, { wideNames, policy }: BodyObjects, logs: Logs): Result<Cut> {
   const { agent } = guest;
   const { inputs, cut, wideList, refused } = logs.versions;
   if (wideNames === "") {
     if (inputs === undefined) return failure("not rendered yet");
-    return success({ inputs: withoutWideSets(inputs), wideSets: undefined });
+    return success({ inputs: withoutWideSets(inputs), wideSets: undefined, policy });
   }
-  if (!agent.profile.takesWideSets)
-    return failure("its policy is rendered again once its host's agent has reported its addresses");
   // Its rules are from an earlier render, so newer members could allow what no policy did.
   const refusal = refused.get(agent.workload);
   if (refusal !== undefined) return failure(`not rendered: ${refusal}`);
   const isRead = cut !== undefined && wideList?.digest === wideSetsOf(cut) && logs.hasInputs(cut);
   const wideSets = isRead ? wideList.select(wideNames) : undefined;
-  if (cut === undefined || wideSets === undefined)
+  if (cut === undefined || wideList === undefined || wideSets === undefined)
     return failure("the gateway has not yet read the peers that it shares with other guests");
-  return success({ inputs: cut, wideSets });
+  return success({ inputs: cut, wideSets, policy: wideList.join(policy) });
 }

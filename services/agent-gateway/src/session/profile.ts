@@ -15,8 +15,8 @@ export interface Profile {
   readonly lacksClusterRoutes?: true;
   /** `GuestClaims.takesNodeRoutes`. */
   readonly takesNodeRoutes?: true;
-  /** `GuestClaims.takesWideSets`. */
-  readonly takesWideSets?: true;
+  /** `GuestClaims.takesObjects`. */
+  readonly takesObjects?: true;
   readonly version: string;
   /** True for the agent of a node that can join again by itself. */
   readonly rejoins: boolean;
@@ -52,7 +52,7 @@ export function profileOf(hello: Hello): Profile {
     quarantines,
     ...(lacksClusterRoutes && { lacksClusterRoutes }),
     ...(hello.guests?.takesNodeRoutes && { takesNodeRoutes: true as const }),
-    ...(hello.guests?.takesWideSets && { takesWideSets: true as const }),
+    ...(hello.guests?.takesObjects && { takesObjects: true as const }),
   };
   const text = JSON.stringify(profile);
   const known = profiles.get(text);

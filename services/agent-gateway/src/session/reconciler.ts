@@ -268,10 +268,9 @@ export class Reconciler {
       this.#block(member, `the ${what} is enforced, and no commit has weakened its mode`);
       return false;
     }
-    const level = member.agent.profile.schemaLevel;
-    if (level >= schemaLevelOf(body.policy)) return true;
+    const cause = whyTooOld(member, body);
+    if (cause === undefined) return true;
     // Nothing needs polling: a new head or a new Hello causes the next reconciliation.
-    const cause = `it gets no updates until you upgrade it (schema level ${level}, the policy needs ${schemaLevelOf(body.policy)})`;
     member.status.setState(AgentState.DEGRADED, cause, StatusReason.AGENT_TOO_OLD);
     return false;
   }
@@ -378,4 +377,15 @@ export class Reconciler {
       status.setState(AgentState.DEGRADED, `not rendered: ${refused}`);
     }
   }
+}
+
+/** Says why a member's agent cannot take a body. Undefined if it can. */
+function whyTooOld({ agent, link }: Member, { policy }: Body): string | undefined {
+  const { schemaLevel, takesObjects } = agent.profile;
+  if (link !== undefined && !takesObjects)
+    return `it gets no updates until you upgrade the agent of ${link.agent.workload}`;
+  const needed = schemaLevelOf(policy);
+  return schemaLevel >= needed
+    ? undefined
+    : `it gets no updates until you upgrade it (schema level ${schemaLevel}, the policy needs ${needed})`;
 }

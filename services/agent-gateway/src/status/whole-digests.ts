@@ -1,3 +1,4 @@
+import { bodyDigestBytes } from "@ringwall/rendered";
 import { toHex, type WorkloadStatus } from "@ringwall/wire";
 import type { BodyCache } from "../content/body-cache.ts";
 import { objectsOf } from "../content/body-objects.ts";
@@ -35,6 +36,6 @@ export class WholeDigests {
     const { wideNames } = objectsOf(body);
     if (wideNames === "") return ackedDigest;
     if (!wideList?.select(wideNames) || this.#states.lacksWideSets(workload)) return UNKNOWN;
-    return wideList.wholeDigest(body);
+    return bodyDigestBytes(wideList.join(body.policy));
   }
 }

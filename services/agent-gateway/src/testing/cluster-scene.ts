@@ -1,13 +1,18 @@
 import { create, toBinary } from "@bufbuild/protobuf";
-import { bodyDigest, canonical, SCHEMA_LEVEL } from "@ringwall/rendered";
+import {
+  bodyDigest,
+  bodyDigestBytes,
+  type Canonical,
+  canonical,
+  GuestDecoder,
+  type ReceivedGuest,
+  SCHEMA_LEVEL,
+  setsByDigest,
+} from "@ringwall/rendered";
 import {
   AckStatus,
   type Down,
-  type GuestHead,
-  type GuestPush,
   HeldResponseSchema,
-  type Inputs,
-  toHex,
   type WorkloadPolicy,
   WorkloadPolicySchema,
 } from "@ringwall/wire";
@@ -22,6 +27,11 @@ const CLUSTER_LEASE_MS = 30_000;
 
 /** Stands for a policy without routes, in place of the number of an endpoint. */
 export const UNROUTED = -1;
+
+interface PendingPush {
+  readonly seq: bigint;
+  readonly guests: readonly ReceivedGuest[];
+}
 
 /** A pulse that confirmed or ended the lease. */
 export interface LeaseEvent {
@@ -77,8 +87,9 @@ export class ClusterScene {
   readonly #heads = new Map<string, number | undefined>();
   #rendered = 0;
   readonly #endpoints = new Map<string, number>();
-  readonly #installed = new Map<string, { head: GuestHead; inputs: Inputs }>();
-  #push: { seq: bigint; value: GuestPush } | undefined;
+  readonly #installed = new Map<string, ReceivedGuest & { policy: Canonical<WorkloadPolicy> }>();
+  readonly #decoder = new GuestDecoder();
+  #push: PendingPush | undefined;
   #leaseEndMs = 0;
 
   constructor(unrouted: readonly string[] = []) {
@@ -100,7 +111,7 @@ export class ClusterScene {
 
   /** The endpoints that the node's kernel routes to, one for each pod with a route. */
   get routed(): number[] {
-    const all = [...this.#installed.values()].map(({ head }) => toHex(head.digest));
+    const all = [...this.#installed.values()].map(({ policy }): string => bodyDigest(policy));
     return all.map((digest) => this.#endpoints.get(digest) ?? UNROUTED).filter((at) => at >= 0);
   }
 
@@ -117,13 +128,13 @@ export class ClusterScene {
 
   /** Opens a new session. With `lostCommit`, the host or the pods have a commit that a restore lost. */
   connect(lostCommit?: "host" | "pods"): void {
-    const claims = [...this.#installed].map(([workload, { head, inputs }]) => ({
+    const claims = [...this.#installed].map(([workload, { inputs, ...head }]) => ({
       workload,
       instance: head.instance,
       claim: {
         epoch: head.epoch,
         appliedVersion: head.version,
-        digest: head.digest,
+        digest: bodyDigestBytes(head.policy),
         inputs: lostCommit === "pods" ? inputsAt(9) : inputs,
       },
     }));
@@ -215,7 +226,13 @@ export class ClusterScene {
   }
 
   #receive({ seq, body }: Down): void {
-    if (body.case === "guests") this.#push = { seq, value: body.value };
+    const findSet = (digest: string) =>
+      this.#installed
+        .values()
+        .map(({ policy }) => setsByDigest(policy).get(digest))
+        .find(Boolean);
+    if (body.case === "guests")
+      this.#push = { seq, guests: this.#decoder.decode(body.value, findSet) };
     if (body.case !== "pulse" || !(body.value.followsCluster || body.value.endsClusterLease))
       return;
     const kind = body.value.endsClusterLease ? "end" : "confirm";
@@ -225,14 +242,15 @@ export class ClusterScene {
     this.#leaseEndMs = this.nowMs + (kind === "end" ? 0 : CLUSTER_LEASE_MS);
   }
 
-  #install({ seq, value }: { seq: bigint; value: GuestPush }): void {
+  #install({ seq, guests }: PendingPush): void {
     this.#push = undefined;
     const status = this.agent === "fails" ? AckStatus.OUT_OF_STEP : AckStatus.REFUSED;
-    const exceptions = value.heads.flatMap((head) => {
-      const { workload, inputsIndex } = head;
+    const exceptions = guests.flatMap(({ policy, ...guest }) => {
+      const { workload } = guest;
+      if (policy instanceof Error) throw policy;
       if (this.agent === "fails" || this.refusing.has(workload))
         return { workload, ack: { status } };
-      this.#installed.set(workload, { head, inputs: value.inputs[inputsIndex] ?? inputsAt(1) });
+      this.#installed.set(workload, { ...guest, policy });
       return [];
     });
     this.#scene.up({ case: "guestsAck", value: { seq, exceptions } });

@@ -1,5 +1,5 @@
 import { create, fromBinary, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
-import { bodyDigest } from "@ringwall/rendered";
+import { bodyDigest, GuestDecoder, type ReceivedGuest } from "@ringwall/rendered";
 import { HEADER, purgeHeaders } from "@ringwall/streams";
 import { AGENT_KEY } from "@ringwall/testkit";
 import {
@@ -20,6 +20,9 @@ import { batch, epoch, inputsAt, registered, stored } from "./records.ts";
 
 type BatchInit = Partial<Pick<VersionBatch, "more" | "waiting" | "accepted">>;
 
+/** A push, with the guests of its heads and advances. */
+export type ScenePush = GuestPush & { readonly guests: readonly ReceivedGuest[] };
+
 export const HOST = "node-1";
 
 /** The headers of a guest's REGISTRY record. */
@@ -39,6 +42,7 @@ export class GuestScene {
   readonly #heads = new Map<string, { version: number; digest: string }>();
   #hasBegun = false;
   readonly #sessions = new Map<string, bigint>();
+  readonly #cleared = new Map<string, GuestPush[]>();
   #nonce = 100n;
 
   constructor(instance = "gw1") {
@@ -118,7 +122,8 @@ export class GuestScene {
   ): void {
     this.#nonce += 1n;
     const last = this.#sessions.get(host) ?? 0n;
-    const hello = { ...init, nonce: this.#nonce, lastSession: last, ...(guests && { guests }) };
+    const claims = guests && { guests: { takesObjects: true, ...guests } };
+    const hello = { ...init, nonce: this.#nonce, lastSession: last, ...claims };
     this.#sessions.set(host, this.bench.hello(host, hello, last));
   }
 
@@ -151,7 +156,14 @@ export class GuestScene {
   }
 
   /** Returns the complete pushes of guests that a host was sent, oldest first. */
-  pushes(host = HOST): GuestPush[] {
+  pushes(host = HOST): ScenePush[] {
+    const decoder = new GuestDecoder();
+    const earlier = this.#cleared.get(host) ?? [];
+    const all = [...earlier, ...this.#sent(host)];
+    return all.map((push) => ({ ...push, guests: decoder.decode(push) })).slice(earlier.length);
+  }
+
+  #sent(host: string): GuestPush[] {
     let parts: Uint8Array[] = [];
     return this.#downs(host).flatMap(({ body }) => {
       if (body.case !== "guestChunk") return body.case === "guests" ? [body.value] : [];
@@ -162,19 +174,21 @@ export class GuestScene {
   }
 
   /** Returns the last push of guests. Throws if there is none. */
-  push(host = HOST): GuestPush {
+  push(host = HOST): ScenePush {
     const push = this.pushes(host).at(-1);
     if (push === undefined) throw new Error(`no guests were pushed to ${host}`);
     return push;
   }
 
-  /** Returns the ids of all heads that a host was sent, oldest first. */
+  /** Returns the ids of all guests that a host was sent, oldest first. */
   pushedGuests(host = HOST): string[] {
-    return this.pushes(host).flatMap(({ heads }) => heads.map(({ workload }) => workload));
+    return this.pushes(host).flatMap(({ guests }) => guests.map(({ workload }) => workload));
   }
 
   /** Forgets the messages sent so far. */
   clear(): void {
+    for (const host of this.#sessions.keys())
+      this.#cleared.getOrInsert(host, []).push(...this.#sent(host));
     this.bench.effects = [];
   }
 

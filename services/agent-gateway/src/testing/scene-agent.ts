@@ -20,8 +20,6 @@ const STOPPED_CLOCK: Clock = {
 interface SceneAgentOptions {
   /** The classes of another release's agent. */
   readonly release?: typeof CURRENT;
-  /** Hides `takes_steps` from the gateway, which then acts like one that lacks the field. */
-  readonly withoutSteps?: boolean;
 }
 
 /** A real agent on a scene's `HOST`. Its messages travel only during `exchange`. */
@@ -105,8 +103,6 @@ export class SceneAgent {
 
   #deliverUp(subject: string, payload: Uint8Array): void {
     const up = fromBinary(UpSchema, payload);
-    const hello = up.body.case === "hello" ? up.body.value : undefined;
-    if (hello?.guests && this.#options.withoutSteps) hello.guests.takesSteps = false;
-    this.#scene.bench.deliver(subject, toBinary(UpSchema, up), hello ? "group" : "alone");
+    this.#scene.bench.deliver(subject, payload, up.body.case === "hello" ? "group" : "alone");
   }
 }

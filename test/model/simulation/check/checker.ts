@@ -168,7 +168,8 @@ export class Checker implements HostWatcher {
         if (down.workloadId !== workload) {
           throw new Violation("I9", `${gateway} sends ${down.workloadId}'s policy to ${workload}`);
         }
-        if (down.body.case === "guests") this.guests.pushed(workload, down.body.value);
+        if (down.body.case === "guests")
+          this.guests.pushed(workload, down.session, down.body.value);
         else this.openings.pushed(workload, hex(down.digest), down.inputs);
       }
     }

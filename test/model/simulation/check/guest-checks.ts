@@ -1,5 +1,6 @@
 import { fromBinary } from "@bufbuild/protobuf";
 import type { StoredRecord } from "@ringwall/actor";
+import { bodyDigest, GuestDecoder } from "@ringwall/rendered";
 import { AgentState, type GuestPush, StatusPageSchema, type WorkloadStatus } from "@ringwall/wire";
 import { type AddressSource, GUESTS, guestPrefix } from "../schedule/guests.ts";
 import type { ConfigOracle } from "./config-oracle.ts";
@@ -29,6 +30,8 @@ export class GuestChecks {
   readonly #assigned = new Set<string>();
   /** Each guest, instance and body of the renders that the log was checked against. */
   readonly #rendered = new Set<string>();
+  /** By host and session. */
+  readonly #decoders = new Map<string, GuestDecoder>();
 
   constructor(deps: GuestCheckDeps) {
     this.#deps = deps;
@@ -67,11 +70,18 @@ export class GuestChecks {
   }
 
   /** Checks a push that a gateway sends to a host. */
-  pushed(host: string, { heads, inputs, wideSets }: GuestPush): void {
-    for (const head of heads) {
-      const sets = wideSets.filter(({ inputsIndex }) => inputsIndex === head.inputsIndex);
-      const digest = this.#deps.wide.whole(hex(head.digest), sets);
-      this.checkHead(host, { ...head, digest, inputs: inputs[head.inputsIndex] });
+  pushed(host: string, session: bigint, push: GuestPush): void {
+    const decoder = this.#decoders.getOrInsertComputed(
+      `${host} ${session}`,
+      () => new GuestDecoder(),
+    );
+    for (const guest of decoder.decode(push, (digest) => this.#deps.wide.members(digest))) {
+      if (guest.policy instanceof Error)
+        throw new Violation(
+          "I3",
+          `${host} gets no policy for ${guest.workload}: ${guest.policy.message}`,
+        );
+      this.checkHead(host, { ...guest, digest: bodyDigest(guest.policy) });
     }
   }
 
@@ -119,8 +129,13 @@ export class GuestChecks {
   }
 
   #checkSettled({ workload, host, ackedVersion, ackedDigest }: WorkloadStatus): void {
-    if (this.#hosts.get(host)?.hasSettled(workload, ackedVersion, hex(ackedDigest)) === true)
-      return;
+    const shown = hex(ackedDigest);
+    for (const { body, inputs } of this.#hosts.get(host)?.settled(workload, ackedVersion) ?? []) {
+      if (shown === body.digest) return;
+      // A row has the digest without the wide sets, and a gateway that cannot work out the other gives none.
+      if (inputs?.wideSets === undefined) continue;
+      if (shown === "" || this.#deps.wide.mayBe(shown, inputs, body.digest)) return;
+    }
     const words = `${workload} is shown with version ${ackedVersion}`;
     throw new Violation("I13", `${words}, which ${host} never had in force and on disk`);
   }

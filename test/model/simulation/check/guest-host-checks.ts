@@ -1,5 +1,4 @@
 import type { GuestState, LocalGuest } from "@ringwall/agent";
-import { bodyDigest } from "@ringwall/rendered";
 import type { Inputs } from "@ringwall/wire";
 import {
   type GuestRecord,
@@ -38,7 +37,7 @@ export class GuestHostChecks {
   /** The instance of the latest such record for each guest, registered address and body. */
   readonly #instances = new Map<string, string>();
   /** The guests and versions that were ever installed and stored. */
-  readonly #settled = new Set<string>();
+  readonly #settled = new Map<string, Set<GuestRecord>>();
   #latest: GuestState["guests"] = new Map();
   #accepted: GuestState["guests"] = new Map();
   #saved: GuestState["guests"] = new Map();
@@ -56,9 +55,9 @@ export class GuestHostChecks {
     return this.#accepted;
   }
 
-  /** True if the host ever had this version of a guest's policy both installed and stored. */
-  hasSettled(workload: string, version: bigint, digest: string): boolean {
-    return this.#settled.has(`${workload} ${version} ${digest}`);
+  /** Returns the policies of this version of a guest that the host ever had both installed and stored. */
+  settled(workload: string, version: bigint): Iterable<GuestRecord> {
+    return this.#settled.get(`${workload} ${version}`) ?? [];
   }
 
   /** Notes a reboot, after which the policies on disk are the best that the host has. */
@@ -92,12 +91,8 @@ export class GuestHostChecks {
 
   saved({ guests }: GuestState): void {
     this.#saved = guests;
-    for (const { workload, version, body, named = body } of guests.values()) {
-      this.#settled.add(`${workload} ${version} ${body.digest}`);
-      this.#settled.add(`${workload} ${version} ${named.digest}`);
-      // A gateway that is reading its logs cannot work out the digest with the wide sets, and gives none.
-      if (named !== body) this.#settled.add(`${workload} ${version} `);
-    }
+    for (const guest of guests.values())
+      this.#settled.getOrInsert(`${guest.workload} ${guest.version}`, new Set()).add(guest);
   }
 
   /** Runs the pending checks. Call it outside the agent's call stack. */
@@ -147,11 +142,8 @@ export class GuestHostChecks {
 
   #checkRecord(record: GuestRecord, saved: GuestRecord | undefined): void {
     const { host, guests } = this.#deps;
-    const { workload, epoch, version, digest, body } = record;
-    guests.checkHead(host, record);
-    if (!hasStandIn(record) && bodyDigest(body.policy) !== digest) {
-      throw new Violation("I3", `${host} assembled another body as ${short(digest)}`);
-    }
+    const { workload, epoch, version, body, lostDigest = body.digest } = record;
+    if (lostDigest !== "") guests.checkHead(host, { ...record, digest: lostDigest });
     if (saved !== undefined && isOlder(record, saved)) {
       const words = `${host} installs ${epoch}/${version} of ${workload}`;
       throw new Violation("I1", `${words}, it had stored ${saved.epoch}/${saved.version}`);

@@ -1,14 +1,15 @@
 import { hash } from "node:crypto";
 import { fromBinary, toBinary } from "@bufbuild/protobuf";
 import type { StoredRecord } from "@ringwall/actor";
-import { BodyManifestSchema, type Inputs, PeerSetSchema, type WideSet } from "@ringwall/wire";
+import type { Canonical } from "@ringwall/rendered";
+import { BodyManifestSchema, type Inputs, PeerSetSchema, type RuleManifest } from "@ringwall/wire";
 import { hex, short } from "./hex.ts";
 import { Violation } from "./violation.ts";
 
 /** The type byte of a BodyManifest in a digest. */
 const BODY_TYPE = 3;
 
-type Members = Pick<WideSet, "name" | "peers">;
+type Members = Pick<RuleManifest, "peers"> & { readonly name: string };
 
 /** Works out which whole policy a body stands for, from everything that CONTENT ever stored. */
 export class WideOracle {
@@ -29,13 +30,24 @@ export class WideOracle {
       name: id.slice(0, id.indexOf("/")),
       peers,
     }));
-    const whole = this.whole(body, sets);
+    const whole = this.#whole(body, sets);
     this.#known.set(`${body} ${list}`, whole);
     return whole;
   }
 
+  /** True if `body` was stored, and with the wide sets of `inputs` has the digest `whole`. */
+  mayBe(body: string, inputs: Inputs, whole: string): boolean {
+    return this.#objects.has(body) && this.wholeAt(body, inputs) === whole;
+  }
+
+  /** Returns the members of a stored set. Sets of peers and of endpoints are encoded alike. */
+  members(digest: string): Canonical<string[]> | undefined {
+    const bytes = this.#objects.get(digest);
+    return bytes && (fromBinary(PeerSetSchema, bytes).cidrs as Canonical<string[]>);
+  }
+
   /** Returns the digest of a body with these members. A name that they lack stays. */
-  whole(body: string, sets: readonly Members[]): string {
+  #whole(body: string, sets: readonly Members[]): string {
     if (sets.length === 0) return body;
     const manifest = this.#manifest(body);
     for (const rule of [...manifest.rules, ...manifest.orderedRules.map(({ match }) => match)]) {

@@ -89,18 +89,19 @@ export const GUEST: readonly Mutation[] = [
     ],
   },
   {
-    name: "send-a-body-before-its-sets",
-    description: "a gateway sends a guest's new body, and its new wide sets only in the next push",
-    firstSeed: FIRST_WIDE_SEED,
+    name: "apply-a-set-apart-from-its-rule",
+    description: "the agent gives a changed rule the members that its set had before the push",
+    firstSeed: FIRST_GUEST_SEED,
     patches: [
       {
-        file: "agent-gateway/src/guests/wide-delivery.ts",
-        find: "return success({ inputs: cut, wideSets });",
-        replace: `const { heads } = logs.versions;
-          const isNewBody = heads.get(agent.workload)?.digest !== guest.sync.has.digest;
-          const { setsOnHost } = guest.placement;
-          const isLate = isNewBody && setsOnHost?.names === wideNames;
-          return success({ inputs: cut, wideSets: isLate ? setsOnHost : wideSets });`,
+        file: "rendered/src/objects/object-table.ts",
+        find: "for (const [name, set] of sets) this.#sets.set(name, set);",
+        replace: `for (const [name, set] of this.late ?? []) this.#sets.set(name, set);
+          const isAgent = new Error().stack.includes("accept-push");
+          const isLate = ([name]) =>
+            isAgent && this.#sets.has(name) && push.rules.some((rule) => rule.sets.includes(name));
+          this.late = sets.filter(isLate);
+          for (const each of sets) if (!isLate(each)) this.#sets.set(...each);`,
       },
     ],
   },

@@ -2,7 +2,7 @@ import { fromBinary, toBinary } from "@bufbuild/protobuf";
 import { type Down, DownSchema } from "@ringwall/wire";
 
 /**
- * Corrupts a push by adding a peer to its first rule or set, or a version to its first step. Returns
+ * Corrupts a push by adding a peer to its first rule or set, or a version to its first advance. Returns
  * undefined if it has none.
  */
 export function garbled(payload: Uint8Array): Uint8Array | undefined {
@@ -15,9 +15,9 @@ export function garbled(payload: Uint8Array): Uint8Array | undefined {
     return toBinary(DownSchema, down);
   }
   if (body.case === "guests") {
-    const step = body.value.steps[0];
-    if (step !== undefined && down.seq % 2n === 0n) {
-      step.advance += 1n;
+    const advance = body.value.advances[0];
+    if (advance !== undefined && down.seq % 2n === 0n) {
+      advance.versions += 1n;
       return toBinary(DownSchema, down);
     }
     const set = body.value.sets[0];

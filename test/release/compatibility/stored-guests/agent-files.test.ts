@@ -1,4 +1,5 @@
-import { mkdir, mkdtemp, readdir, readFile, rm } from "node:fs/promises";
+import { readFileSync } from "node:fs";
+import { mkdir, mkdtemp, readdir, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, it, onTestFinished } from "vitest";
@@ -16,22 +17,22 @@ import {
 import { unpackFiles } from "./golden-file.ts";
 
 const code = await loadAgent(ROOT);
-const golden: Record<string, GoldenHost> = JSON.parse(
-  await readFile(new URL("agent-0.8.0.json", import.meta.url), "utf8"),
-);
+describe.each(["0.8.0", "0.9.0"])("the files of a %s agent", { tags: "core" }, (release) => {
+  const golden: Record<string, GoldenHost> = JSON.parse(
+    readFileSync(new URL(`agent-${release}.json`, import.meta.url), "utf8"),
+  );
 
-async function unpack(title: string): Promise<{ root: string; state: string; spare: string }> {
-  const host = golden[title];
-  if (host === undefined) throw new Error(`the golden file lacks "${title}"`);
-  const root = await mkdtemp(join(tmpdir(), "ringwall-agent-files-"));
-  onTestFinished(() => rm(root, { recursive: true, force: true }));
-  await unpackFiles(host, root);
-  if ("state/containers" in host.files)
-    await replaceBootId(join(root, "state/containers"), GOLDEN_BOOT, await bootId());
-  return { root, state: join(root, "state"), spare: join(root, "run") };
-}
+  async function unpack(title: string): Promise<{ root: string; state: string; spare: string }> {
+    const host = golden[title];
+    if (host === undefined) throw new Error(`the golden file lacks "${title}"`);
+    const root = await mkdtemp(join(tmpdir(), "ringwall-agent-files-"));
+    onTestFinished(() => rm(root, { recursive: true, force: true }));
+    await unpackFiles(host, root);
+    if ("state/containers" in host.files)
+      await replaceBootId(join(root, "state/containers"), GOLDEN_BOOT, await bootId());
+    return { root, state: join(root, "state"), spare: join(root, "run") };
+  }
 
-describe("the files of a 0.8.0 agent", { tags: "core" }, () => {
   it.each(Object.keys(golden))("give the same policies and table for %s", async (title) => {
     const { root } = await unpack(title);
     const found = await describeHost(code, root);

@@ -6,8 +6,8 @@ import { unwrap } from "@ringwall/basics";
 import { bodyDigest } from "@ringwall/rendered";
 import { frame, unframe } from "../../../../packages/base/files/src/index.ts";
 import type * as Plan from "../../../../packages/host/agent/src/containers/container-plan.ts";
-import type * as Push from "../../../../packages/host/agent/src/guests/accept-push.ts";
 import type { GuestState } from "../../../../packages/host/agent/src/guests/guest-record.ts";
+import type * as Push from "../../../../packages/host/agent/src/guests/testing/pushes.ts";
 import type { PolicyRecord } from "../../../../packages/host/agent/src/record.ts";
 
 export const HOST = "node-1";
@@ -25,7 +25,7 @@ export interface GoldenHost {
 }
 
 export async function loadAgent(checkout: string): Promise<AgentCode> {
-  const files = ["index.ts", "containers/container-plan.ts", "guests/accept-push.ts"];
+  const files = ["index.ts", "containers/container-plan.ts", "guests/testing/pushes.ts"];
   const modules = files.map((file) => import(join(checkout, "packages/host/agent/src", file)));
   return Object.assign({}, ...(await Promise.all(modules)));
 }

@@ -15,7 +15,6 @@ import {
   RuleAction,
   RuleDirection,
   RuleTier,
-  WideSetSchema,
   WorkloadPolicySchema,
 } from "@ringwall/wire";
 import { containerGuestId } from "@ringwall/wire/node";
@@ -94,17 +93,15 @@ function recordOf(version: bigint, parts: PolicyParts): PolicyRecord {
 function pushOf(version: bigint, peers: string[]): GuestPush {
   const route = { outbound: "pay/api", route: "node:pay/service:api" };
   const bodies = {
-    "wide-1": body(80, ["set:0a"]),
-    "wide-2": body(443, ["set:0a"]),
+    "wide-1": body(80, peers),
+    "wide-2": body(443, peers),
     routed: policyOf(0n, { inboundRules: [match("api/tcp", peers)], outboundRoutes: [route] }),
     [CONTAINER]: body(8080, peers),
   };
   const push = wholePush(version, bodies, version);
-  const members = push.sets.find(({ added }) => added.join() === peers.join());
   const [inputs] = push.inputs;
-  if (members === undefined || inputs === undefined) throw new Error("the push is incomplete");
+  if (inputs === undefined) throw new Error("the push has no inputs");
   push.inputs.push({ ...inputs, wideSets: new Uint8Array(32).fill(Number(version)) });
-  push.wideSets.push(create(WideSetSchema, { inputsIndex: 1, name: "set:0a", peers: members.to }));
   for (const head of push.heads) {
     if (head.workload.startsWith("wide-")) head.inputsIndex = 1;
     if (head.workload === CONTAINER) head.instance = "";
@@ -113,7 +110,7 @@ function pushOf(version: bigint, peers: string[]): GuestPush {
 }
 
 function accept(code: AgentCode, before: GuestState, push: GuestPush): GuestState {
-  const { state, rejected } = code.acceptPush(before, before, push);
+  const { state, rejected } = code.acceptWhole(before, push);
   if (rejected.size > 0) throw new Error([...rejected].join());
   return state;
 }

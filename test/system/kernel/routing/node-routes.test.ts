@@ -4,7 +4,7 @@ import { callsDuring, RINGWALL, RouteFleet } from "../../../support/kernel/route
 import { RouteGuest } from "../../../support/kernel/route-guest.ts";
 import { pod, route, service } from "../../../support/kubernetes/route-objects.ts";
 import { startCluster } from "../../../support/plane/cluster.ts";
-import { WHOLE_BODIES_AGENT } from "../../../support/reduced-agents/mains.ts";
+import { WHOLE_ROUTES_AGENT } from "../../../support/reduced-agents/mains.ts";
 import { kernelSuite } from "../kernel-suite.ts";
 
 const POLL = { timeout: 100_000, interval: 200 };
@@ -25,7 +25,7 @@ rules: [{ peers: [{ workloads: app=web }], entries: [tcp/8080] }]
 
 kernelSuite("a route for all pods", () => {
   it("moves into the node's policy and back, fails no call, and gives no pod a version", async () => {
-    const reduced = { main: WHOLE_BODIES_AGENT, args };
+    const reduced = { main: WHOLE_ROUTES_AGENT, args };
     await using cluster = await startCluster();
     const { server } = cluster;
     server.forbidden.clear();

@@ -1,33 +1,57 @@
 import { failure, type Result, success } from "@ringwall/basics";
-import type { BodyWithSets } from "@ringwall/guest-tables";
+import { guestBody } from "@ringwall/guest-tables";
+import {
+  type Canonical,
+  type GuestDecoder,
+  type ReceivedGuest,
+  RenderedError,
+  setsByDigest,
+} from "@ringwall/rendered";
 import { copyInputs } from "@ringwall/streams";
-import type { GuestHead, GuestPush, Inputs } from "@ringwall/wire";
-import { digestToHex } from "../digest.ts";
-import { staleGuestReason } from "../policy-position.ts";
-import { BodyAssembler } from "./body-assembler.ts";
-import type { GuestRecord, GuestState } from "./guest-record.ts";
+import type { GuestPush } from "@ringwall/wire";
+import { catchRendered } from "../rendered-result.ts";
+import { type GuestRecord, type GuestState, staleGuestReason } from "./guest-record.ts";
+
+/** A push whose objects have been put together. */
+export interface DecodedPush
+  extends Pick<GuestPush, "gone" | "networks" | "closeForeign" | "openForeign" | "fleetAddresses"> {
+  /** Those of its heads and advances. */
+  readonly guests: readonly ReceivedGuest[];
+}
 
 /** The result of validating a push for guests. */
 export interface AcceptedPush {
-  /** The guests after the push. A guest whose head was rejected is unchanged. */
+  /** The guests after the push. A guest whose policy was rejected is unchanged. */
   readonly state: GuestState;
-  /** Why heads were rejected, by workload id. */
+  /** Why policies were rejected, by workload id. */
   readonly rejected: ReadonlyMap<string, string>;
 }
 
-/**
- * Validates each head of a push as a host's own push is validated, and assembles its body. `latest`
- * is the lower bound for heads. The objects of `installed` can be referred to as well.
- */
-export function acceptPush(
-  latest: GuestState,
-  installed: GuestState,
+/** Decodes the next push. Its sets may start from those of any guest in `held`. */
+export function decodePush(
+  decoder: GuestDecoder,
   push: GuestPush,
-): AcceptedPush {
-  const held = new Set<BodyWithSets>();
-  for (const { body, named } of [...installed.guests.values(), ...latest.guests.values()])
-    held.add(body).add(named ?? body);
-  const assembler = new BodyAssembler(held, push);
+  held: readonly GuestState[],
+): Result<DecodedPush> {
+  let sets: ReadonlyMap<string, Canonical<string[]>> | undefined;
+  const findSet = (digest: string) => {
+    sets ??= heldSets(held);
+    return sets.get(digest);
+  };
+  const inputs = push.inputs.flatMap((each) => copyInputs(each) ?? []);
+  return catchRendered(() =>
+    success({ ...push, guests: decoder.decode({ ...push, inputs }, findSet) }),
+  );
+}
+
+function heldSets(states: readonly GuestState[]): Map<string, Canonical<string[]>> {
+  const guests = states.flatMap((state) => [...state.guests.values()]);
+  const policies = new Set(guests.map(({ body }) => body.policy));
+  return new Map(policies.values().flatMap((policy) => setsByDigest(policy)));
+}
+
+/** Validates each guest of a push as a host's own push is validated. `latest` is the lower bound. */
+export function acceptPush(latest: GuestState, push: DecodedPush): AcceptedPush {
   const guests = new Map(latest.guests);
   const rejected = new Map<string, string>();
   for (const workload of push.gone) {
@@ -35,44 +59,22 @@ export function acceptPush(
     // The registry may give a departed guest's addresses to another guest.
     if (record !== undefined) guests.set(workload, { ...record, addresses: [], isDeparted: true });
   }
-  const inputs = push.inputs.map(copyInputs);
-  for (const head of push.heads) {
-    const record = acceptHead(guests.get(head.workload), head, inputs[head.inputsIndex], assembler);
-    if (record.ok) guests.set(head.workload, record.value);
-    else rejected.set(head.workload, record.reason);
+  for (const guest of push.guests) {
+    const record = acceptGuest(guests.get(guest.workload), guest);
+    if (record.ok) guests.set(guest.workload, record.value);
+    else rejected.set(guest.workload, record.reason);
   }
   return { state: { guests, networks: push.networks?.cidrs ?? latest.networks }, rejected };
 }
 
-function acceptHead(
-  have: GuestRecord | undefined,
-  head: GuestHead,
-  inputs: Inputs | undefined,
-  assembler: BodyAssembler,
-): Result<GuestRecord> {
-  const { workload, epoch, version, instance, addresses } = head;
+function acceptGuest(have: GuestRecord | undefined, guest: ReceivedGuest): Result<GuestRecord> {
+  const { workload, epoch, version, inputs, instance, addresses, policy, digest } = guest;
   if (workload === "") return failure("push names no guest");
-  const sentDigest = digestToHex(head.digest);
-  if (sentDigest === undefined)
-    return failure(`push has a digest of ${head.digest.length} bytes, expected 32`);
-  const sent = assembler.body(sentDigest);
-  const whole = sent.ok ? assembler.withWideSets(sent.value, head.inputsIndex) : sent;
-  if (sent.ok && !whole.ok) return whole;
-  const digest = whole.ok ? whole.value.digest : sentDigest;
-  const stale = have && staleGuestReason(have, { epoch, version, digest, inputs });
-  if (stale !== undefined) return failure(stale);
-  if (!whole.ok) return whole;
-  const body = whole.value;
-  return success({
-    workload,
-    epoch,
-    version,
-    digest,
-    inputs,
-    body,
-    ...(sent.ok && sent.value !== body && { named: sent.value }),
-    instance,
-    addresses,
-    isDeparted: false,
-  });
+  if (policy instanceof RenderedError) return failure(policy.message);
+  const body = guestBody(policy);
+  if (digest !== undefined && digest !== body.digest)
+    return failure(`body has digest ${body.digest}, expected ${digest}`);
+  const record = { workload, epoch, version, inputs, body, instance, addresses, isDeparted: false };
+  const stale = have && staleGuestReason(have, record);
+  return stale === undefined ? success(record) : failure(stale);
 }

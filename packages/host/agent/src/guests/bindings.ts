@@ -147,13 +147,14 @@ export function bindGuests(inputs: BindingInputs): Bindings {
   const closesUnbound = inputs.alwaysCloses || (inputs.running !== undefined && hasEnforced);
 
   const bindings = new Map<string, GuestBinding>();
+  const isRefused = (body: GuestBody) => refused.size > 0 && refused.has(body.digest);
   const rulesOf = (guest: LocalGuest): GuestBinding["rules"] => {
     const body = bodies.get(guest.key);
     const startsOpen = guest.isExempt || inputs.open?.has(guest.key);
     if (body === undefined && list.closedForeign?.has(guest.workload)) return "closed";
     if (body === undefined && guest.withoutPolicy) return guest.withoutPolicy;
     if (body === undefined) return closesUnbound && !startsOpen ? "closed" : "open";
-    if (!refused.has(body.digest)) return body;
+    if (!isRefused(body)) return body;
     return isEnforced(body) ? "closed" : "open";
   };
   let hasSharedAddress = false;
@@ -191,7 +192,9 @@ export function bindGuests(inputs: BindingInputs): Bindings {
   for (const guest of running) {
     const body = listedBody(list, guest);
     const rules = guest.addresses.map((address) => bindings.get(address)?.rules);
-    const applies = rules.every((each) => typeof each === "object" && each.digest === body?.digest);
+    const applies = rules.every(
+      (each) => typeof each === "object" && (each === body || each.digest === body?.digest),
+    );
     if (rules.length > 0 && applies) bound.add(guest.workload);
   }
   const networks =
@@ -211,7 +214,7 @@ export function bindGuests(inputs: BindingInputs): Bindings {
     hasSharedAddress,
     table: {
       bindings,
-      bodies: loaded.filter(({ digest }) => !refused.has(digest)),
+      bodies: loaded.filter((body) => !isRefused(body)),
       networks,
       closesUnbound,
       ...(vms && { vms }),
@@ -264,10 +267,10 @@ function findUnregistered({ guests }: ContainerPlan, list: GuestList): Set<strin
 
 /** Returns the distinct bodies of the listed guests and of the running ones. */
 export function loadedBodies(list: GuestList, running: Bindings["bodies"]): GuestBody[] {
-  const loaded = new Map<BodyDigest, GuestBody>();
-  for (const { body } of list.guests.values()) loaded.set(body.digest, body);
-  for (const body of running.values()) loaded.set(body.digest, body);
-  return [...loaded.values()];
+  const loaded = new Set<GuestBody>();
+  for (const { body } of list.guests.values()) loaded.add(body);
+  for (const body of running.values()) loaded.add(body);
+  return [...loaded];
 }
 
 /** Returns the addresses that an enforcing table has for workloads that the stored list lacks. */

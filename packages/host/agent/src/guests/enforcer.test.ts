@@ -2,12 +2,7 @@ import { setImmediate } from "node:timers/promises";
 import { create } from "@bufbuild/protobuf";
 import { type GuestBody, holderOf } from "@ringwall/guest-tables";
 import { bodyDigest, canonical } from "@ringwall/rendered";
-import {
-  BodyManifestSchema,
-  EnforcementMode,
-  Protocol,
-  WorkloadPolicySchema,
-} from "@ringwall/wire";
+import { EnforcementMode, Protocol, WorkloadPolicySchema } from "@ringwall/wire";
 import { describe, expect, it, vi } from "vitest";
 import type { LocalGuest } from "./bindings.ts";
 import { TableEnforcer } from "./enforcer.ts";
@@ -18,7 +13,7 @@ import { FaultyBackend } from "./testing/faulty-backend.ts";
 function bodyOf(mode: EnforcementMode, peer: string): GuestBody {
   const inboundRules = [{ ruleId: "r/icmp", protocol: Protocol.ICMP, peerCidrs: [peer] }];
   const policy = canonical(create(WorkloadPolicySchema, { mode, inboundRules }));
-  return { digest: bodyDigest(policy), manifest: create(BodyManifestSchema), policy };
+  return { digest: bodyDigest(policy), policy };
 }
 
 const BODIES = {

@@ -1,8 +1,10 @@
-import { changeFleetAddresses, createStandIn, type FleetAddresses } from "@ringwall/guest-tables";
-import { AckStatus, type BodyDigest, type GuestHead, type GuestPush } from "@ringwall/wire";
+import type { Result } from "@ringwall/basics";
+import { changeFleetAddresses, type FleetAddresses } from "@ringwall/guest-tables";
+import type { GuestDecoder, ReceivedGuest } from "@ringwall/rendered";
+import { AckStatus, type BodyDigest, type GuestPush } from "@ringwall/wire";
 import { describeFault, type HostFault } from "../host-fault.ts";
 import type { StoredGuests } from "../store/guest-store.ts";
-import { acceptPush } from "./accept-push.ts";
+import { acceptPush, type DecodedPush, decodePush } from "./accept-push.ts";
 import type {
   GuestInstallOutcome,
   InstallGuestsEffect,
@@ -14,11 +16,12 @@ import {
   hasStandIn,
   isEnforced,
   NO_GUESTS,
+  withStandIn,
 } from "./guest-record.ts";
 
 /** A guest whose pushed policy was not applied. */
 export interface GuestRejection {
-  readonly head: GuestHead;
+  readonly head: ReceivedGuest;
   readonly status: AckStatus;
   readonly detail: string;
   readonly isFault?: boolean;
@@ -49,7 +52,7 @@ export interface GuestsView {
 }
 
 interface Update {
-  readonly heads: readonly GuestHead[];
+  readonly heads: readonly ReceivedGuest[];
   readonly rejected: Map<string, Omit<GuestRejection, "head">>;
   /** Set if the guests are to be stored, but not acknowledged. */
   fault?: HostFault | undefined;
@@ -152,24 +155,29 @@ export class GuestInstaller implements GuestsView {
     return isEnforced(record) || (isEnforced(previous) && previous?.instance === record?.instance);
   }
 
+  /** Decodes the next push of `decoder`, with the sets that the guests have. */
+  decode(decoder: GuestDecoder, push: GuestPush): Result<DecodedPush> {
+    return decodePush(decoder, push, [this.#installed, this.#latest]);
+  }
+
   /** True if the push would take one of these guests out of enforcement. */
-  wouldWeaken(push: GuestPush, workloads: ReadonlySet<string>): boolean {
-    const heads = push.heads.filter(
+  wouldWeaken(push: DecodedPush, workloads: ReadonlySet<string>): boolean {
+    const heads = push.guests.filter(
       ({ workload, instance }) =>
         workloads.has(workload) &&
         this.enforces(workload) &&
         this.#latest.guests.get(workload)?.instance === instance,
     );
     if (heads.length === 0) return false;
-    const { state } = acceptPush(this.#latest, this.#installed, { ...push, heads });
+    const { state } = acceptPush(this.#latest, { ...push, guests: heads });
     return heads.some(({ workload }) => !isEnforced(state.guests.get(workload)));
   }
 
   /** Starts an update. Without a push, it installs and stores the latest guests again. */
-  begin(push?: GuestPush): InstallerStep {
-    this.#update = { heads: push?.heads ?? [], rejected: new Map() };
+  begin(push?: DecodedPush): InstallerStep {
+    this.#update = { heads: push?.guests ?? [], rejected: new Map() };
     if (push !== undefined) {
-      const { state, rejected } = acceptPush(this.#latest, this.#installed, push);
+      const { state, rejected } = acceptPush(this.#latest, push);
       for (const [workload, detail] of rejected) {
         this.#update.rejected.set(workload, { status: AckStatus.OUT_OF_STEP, detail });
       }
@@ -181,7 +189,7 @@ export class GuestInstaller implements GuestsView {
       this.#closedForeign = new Set(closed.filter((id) => !isOver(id)));
       if (push.fleetAddresses) this.#fleet = changeFleetAddresses(this.#fleet, push.fleetAddresses);
       // A gateway that withholds every policy sends no addresses either.
-      this.#isRestored &&= push.heads.length === rejected.size && push.gone.length === 0;
+      this.#isRestored &&= push.guests.length === rejected.size && push.gone.length === 0;
       this.#isLost &&= state.guests.size === 0;
     }
     return this.#install();
@@ -234,8 +242,9 @@ export class GuestInstaller implements GuestsView {
     const guests = new Map(this.#latest.guests);
     let isChanged = false;
     for (const record of this.#latest.guests.values()) {
-      const { workload, digest } = record;
-      const detail = bodies.get(record.body.digest);
+      const { workload } = record;
+      const { digest } = record.body;
+      const detail = bodies.get(digest);
       if (detail === undefined || hasStandIn(record)) continue;
       const fallback = this.#fallbackFor(record);
       if (fallback === record) continue;
@@ -264,9 +273,8 @@ export class GuestInstaller implements GuestsView {
       const addresses = previous.instance === record.instance ? record.addresses : [];
       return { ...previous, addresses, isDeparted: record.isDeparted };
     }
-    return this.#hasInstalled
-      ? record
-      : { ...record, body: createStandIn(record.body.policy.mode) };
+    const { policy, digest } = record.body;
+    return this.#hasInstalled ? record : withStandIn(record, policy.mode, digest);
   }
 
   #finish(fault: HostFault | undefined): InstallerStep {

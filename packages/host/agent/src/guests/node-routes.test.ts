@@ -1,5 +1,5 @@
 import { create } from "@bufbuild/protobuf";
-import { createBodyWithSets, MemoryGuestBackend } from "@ringwall/guest-tables";
+import { guestBody, MemoryGuestBackend } from "@ringwall/guest-tables";
 import { bodyDigest, canonical } from "@ringwall/rendered";
 import { EnforcementMode, ProblemKind, WorkloadPolicySchema } from "@ringwall/wire";
 import { expect, it, vi } from "vitest";
@@ -36,7 +36,7 @@ function start() {
         workload: "web",
         instance: "1",
         addresses: [ADDRESS],
-        body: createBodyWithSets(policy),
+        body: guestBody(policy),
       };
       return enforcer.apply({ guests: new Map([["web", guest]]), networks: [], hasEnforced: true });
     },

@@ -1,10 +1,5 @@
 import type { Clock } from "@ringwall/actor";
-import {
-  bodiesOf,
-  createBodyWithSets,
-  type GuestBody,
-  type GuestTable,
-} from "@ringwall/guest-tables";
+import { bodiesOf, type GuestBody, type GuestTable, guestBody } from "@ringwall/guest-tables";
 import { namedNodeRoute, nodeRoutes, withNodeRoutes } from "@ringwall/rendered";
 import { type BodyDigest, memoize, type OutboundRoute, type WorkloadPolicy } from "@ringwall/wire";
 
@@ -113,8 +108,8 @@ export class NodeRoutes {
     const naming = bodiesOf(table).filter((body) => namesIn(body).length > 0);
     const routes = this.#available(new Set(naming.flatMap(namesIn)));
     if (naming.length === 0) return table;
-    const joined = new Map(naming.map((body) => [body.digest, this.#joinBody(body, routes)]));
-    const replace = (body: GuestBody) => joined.get(body.digest) ?? body;
+    const joined = new Map(naming.map((body) => [body, this.#joinBody(body, routes)]));
+    const replace = (body: GuestBody) => joined.get(body) ?? body;
     const bindings = new Map(table.bindings);
     for (const [address, binding] of table.bindings) {
       const { rules } = binding;
@@ -127,7 +122,7 @@ export class NodeRoutes {
     const used = namesIn(own).map((name) => routes.get(name));
     const known = this.#joined.get(own);
     if (known?.used.every((route, at) => route === used[at])) return known.body;
-    const body = createBodyWithSets(withNodeRoutes(own.policy, routes));
+    const body = guestBody(withNodeRoutes(own.policy, routes));
     this.#joined.set(own, { body, used });
     return body;
   }

@@ -1,5 +1,5 @@
 import { deepStrictEqual } from "node:assert";
-import { createBodyWithSets, MemoryGuestBackend } from "@ringwall/guest-tables";
+import { guestBody, MemoryGuestBackend } from "@ringwall/guest-tables";
 import { EnforcementMode } from "@ringwall/wire";
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
@@ -11,9 +11,7 @@ import { body, stateWith } from "./testing/pushes.ts";
 const IDS = ["a", "b", "c"];
 const ADDRESSES = [1, 2, 3, 4, 5, 6].map((n) => `10.244.0.${n}`);
 const BODIES = [1, 2, 3, 4, 5].map((port) =>
-  createBodyWithSets(
-    body(port, [], port < 4 ? EnforcementMode.ENFORCED : EnforcementMode.VISIBILITY),
-  ),
+  guestBody(body(port, [], port < 4 ? EnforcementMode.ENFORCED : EnforcementMode.VISIBILITY)),
 );
 
 const rarely = <T>(usual: T, other: fc.Arbitrary<T>) =>

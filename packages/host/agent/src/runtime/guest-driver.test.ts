@@ -55,7 +55,7 @@ describe("an agent with guests", () => {
       [0n, []],
       [2n, []],
     ]);
-    expect(node.agent?.guests?.policies().get("a")?.policy).toEqual(withVersion(WIDE, 1n));
+    expect(node.agent?.guests?.policyOf("a")?.policy).toEqual(withVersion(WIDE, 1n));
     expect((await node.claims()).a).toMatchObject({
       appliedVersion: 1n,
       digest: bodyDigest(WIDE),
@@ -75,7 +75,7 @@ describe("an agent with guests", () => {
     expect(later[1]?.claims).toMatchObject([{ workload: "g1000", instance: "uid-g1000" }]);
   });
 
-  it("keeps the previous body of a refused guest, and forgets the refused objects", async () => {
+  it("keeps the previous body of a refused guest", async () => {
     const node = await GuestBench.with({ a: WIDE, b: WIDE });
     node.enforcer.refuses.add(bodyDigest(NARROW));
     expect(await node.push(wholePush(2n, { a: NARROW, b: OTHER, c: NARROW }))).toEqual({
@@ -87,8 +87,6 @@ describe("an agent with guests", () => {
       a: { appliedVersion: 1n, digest: bodyDigest(WIDE), refusedDetail: "syntax error" },
       c: { appliedVersion: 0n, refusedDigests: [expect.anything()], retriesRefused: false },
     });
-    const headsOnly = { ...wholePush(2n, { d: WIDE, e: NARROW }), manifests: [], sets: [] };
-    expect(await node.push(headsOnly)).toEqual({ e: expect.stringContaining("not have body") });
 
     await node.advance(30_000);
     await node.advance(24 * 3600 * 1000);
@@ -202,7 +200,7 @@ describe("an agent with guests", () => {
       networks,
     });
     expect(node.enforcer.installed?.guests.get("a")?.addresses).toEqual([]);
-    await node.push({ ...wholePush(1n, { a: WIDE }), manifests: [], sets: [] });
+    await node.push(wholePush(1n, { a: WIDE }));
     expect(node.enforcer.installed?.isRestored).toBe(false);
     expect(node.enforcer.installed?.guests.get("a")?.addresses).toEqual(["10.244.0.2"]);
   });

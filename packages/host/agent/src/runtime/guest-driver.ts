@@ -1,7 +1,6 @@
 import type { Clock } from "@ringwall/actor";
 import { AgentError } from "@ringwall/basics";
 import type { GuestFlowRecorderDeps } from "@ringwall/flow-recorder";
-import { withVersion } from "@ringwall/rendered";
 import type { Up } from "@ringwall/wire";
 import type { GuestEnforcer } from "../guests/guest.ts";
 import {
@@ -13,7 +12,7 @@ import {
   listToInstall,
   type SaveGuestsEffect,
 } from "../guests/guest-effects.ts";
-import { type GuestState, hasStandIn, NO_GUESTS } from "../guests/guest-record.ts";
+import { type GuestState, hasStandIn, policyRecordOf } from "../guests/guest-record.ts";
 import type { PolicyRecord } from "../record.ts";
 import { type AgentMessage, GUEST_TIMERS, type GuestMessage } from "../session/contract.ts";
 import type { AgentSession } from "../session/session.ts";
@@ -34,8 +33,8 @@ export interface HostedGuests {
 
 /** Lets other parts of an agent follow its guests' policies and send messages about them. */
 export interface GuestLink {
-  /** The installed policies, by workload id. The same object until they change. */
-  policies(): ReadonlyMap<string, PolicyRecord>;
+  /** Returns a guest's installed policy. It is the same object until that changes. */
+  policyOf(workload: string): PolicyRecord | undefined;
   /** Calls `changed` after each install. Returns a function that stops this. */
   watch(changed: () => void): () => void;
   /** True while a session is open. */
@@ -56,7 +55,6 @@ export class GuestDriver implements GuestLink {
   readonly #watchdog: TableWatchdog;
   readonly #step: (message: AgentMessage) => void;
   readonly #watchers = new Set<() => void>();
-  #policies = { of: NO_GUESTS, records: new Map<string, PolicyRecord>() };
   /** The effect in progress. */
   #running: Promise<void> | undefined;
   /** The guests that were just installed, until the session asks to save them. */
@@ -162,21 +160,9 @@ export class GuestDriver implements GuestLink {
     await this.#lastSave;
   }
 
-  policies(): ReadonlyMap<string, PolicyRecord> {
-    const state = this.#session.guests?.inForce ?? NO_GUESTS;
-    if (this.#policies.of !== state) {
-      const records = new Map<string, PolicyRecord>();
-      for (const guest of state.guests.values()) {
-        if (hasStandIn(guest)) continue;
-        const { workload, epoch, digest, inputs } = guest;
-        const isSame = this.#policies.of.guests.get(workload) === guest;
-        const known = isSame ? this.#policies.records.get(workload) : undefined;
-        const policy = known?.policy ?? withVersion(guest.body.policy, guest.version);
-        records.set(workload, known ?? { workload, epoch, digest, inputs, policy });
-      }
-      this.#policies = { of: state, records };
-    }
-    return this.#policies.records;
+  policyOf(workload: string): PolicyRecord | undefined {
+    const guest = this.#session.guests?.inForce.guests.get(workload);
+    return guest === undefined || hasStandIn(guest) ? undefined : policyRecordOf(guest);
   }
 
   watch(changed: () => void): () => void {

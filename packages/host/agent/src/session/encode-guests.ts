@@ -1,6 +1,7 @@
 import { create } from "@bufbuild/protobuf";
 import {
   EnforcementMode,
+  fromHex,
   GuestAckSchema,
   type GuestClaims,
   GuestClaimsSchema,
@@ -64,9 +65,8 @@ export function claimGuests(
     create(GuestClaimsSchema, {
       claims: claims.splice(0, CLAIMS_PER_MESSAGE),
       total,
-      takesSteps: true,
+      takesObjects: true,
       takesNodeRoutes: true,
-      takesWideSets: true,
     }),
   ];
   while (claims.length > 0) {
@@ -81,11 +81,12 @@ export function encodeGuestAck(
   seq: bigint,
   rejections: readonly GuestRejection[],
   status: GuestStatus,
-  stepsRejected = false,
+  lacksBase = false,
 ): Uint8Array {
   const { unbound, problem, gaps = [], drops = [] } = status;
   const exceptions = rejections.map(({ head, status, detail: full }, index) => {
-    const { workload, epoch, version, digest } = head;
+    const { workload, epoch, version } = head;
+    const digest = fromHex(head.digest ?? "");
     const detail =
       index < MAX_FULL_DETAILS ? truncateDetail(full) : full.slice(0, SHORT_DETAIL_LENGTH);
     return { workload, ack: { epoch, version, digest, status, detail, seq } };
@@ -93,7 +94,7 @@ export function encodeGuestAck(
   const value = create(GuestAckSchema, {
     seq,
     exceptions,
-    stepsRejected,
+    lacksBase,
     unbound: [...unbound],
     problem: truncateDetail(problem),
     gaps: guestGapSize(gaps) > MAX_GAP_BYTES ? shortenGuestGaps(gaps) : [...gaps],

@@ -1,11 +1,7 @@
 import { fromBinary } from "@bufbuild/protobuf";
-import {
-  type Down,
-  type GuestClaims,
-  type GuestHead,
-  type GuestPush,
-  GuestPushSchema,
-} from "@ringwall/wire";
+import { GuestDecoder, type ReceivedGuest } from "@ringwall/rendered";
+import { type Down, type GuestClaims, type GuestPush, GuestPushSchema } from "@ringwall/wire";
+import type { DecodedPush } from "../guests/accept-push.ts";
 import { type GuestStatus, isSameStatus } from "../guests/guest.ts";
 import { GuestInstaller, type InstallerStep } from "../guests/guest-installer.ts";
 import type { StoredGuests } from "../store/guest-store.ts";
@@ -16,7 +12,6 @@ import { claimGuests, encodeGuestAck } from "./encode-guests.ts";
 import { encodeUp } from "./encode-up.ts";
 import { GuestReports } from "./guest-reports.ts";
 import type { Link } from "./link.ts";
-import { StepExpander } from "./step-expander.ts";
 
 /** Maximum size of a chunked push, which can hold several large bodies. */
 const PUSH_LIMIT_BYTES = 128 * 1024 * 1024;
@@ -39,10 +34,10 @@ export class GuestMember implements ApplyTarget {
     (bytes) => fromBinary(GuestPushSchema, bytes),
     PUSH_LIMIT_BYTES,
   );
-  readonly #steps = new StepExpander();
+  readonly #decoder = new GuestDecoder();
   /** The push that is being applied. */
   #push: Down | undefined;
-  #areStepsRejected = false;
+  #lacksBase = false;
   #isInstalling = false;
   #hasCheckFailed = false;
   /** True if the enforcer has left refused bodies out of the table. */
@@ -178,7 +173,7 @@ export class GuestMember implements ApplyTarget {
   }
 
   begin(down: Down | undefined): void {
-    const push = down?.body.case === "guests" ? this.#expand(down.body.value) : undefined;
+    const push = down?.body.case === "guests" ? this.#decode(down.body.value) : undefined;
     if (push !== undefined && this.#lacksClaim(push)) {
       this.#link.log(
         "info",
@@ -212,17 +207,15 @@ export class GuestMember implements ApplyTarget {
     if (this.#hasSetAside) this.#link.emit({ kind: "check-guests", retriesRefused: true });
   }
 
-  /** Returns the push without steps. If they do not fit, only the rest of the push is applied. */
-  #expand(push: GuestPush): GuestPush {
-    const expanded = this.#steps.expand(this.installer.latest, push);
-    this.#areStepsRejected = expanded === undefined;
-    if (expanded !== undefined) return expanded;
-    this.#link.log(
-      "warn",
-      "a change of peers does not fit the guests; requesting whole policies",
-      {},
-    );
-    return { ...push, steps: [] };
+  /** If the push builds on one that is missing, only what does not concern policies is applied. */
+  #decode(push: GuestPush): DecodedPush {
+    const decoded = this.installer.decode(this.#decoder, push);
+    this.#lacksBase = !decoded.ok;
+    if (decoded.ok) return decoded.value;
+    this.#link.log("warn", "a change does not fit the guests; requesting whole policies", {
+      detail: decoded.reason,
+    });
+    return { ...push, guests: [] };
   }
 
   /**
@@ -230,16 +223,17 @@ export class GuestMember implements ApplyTarget {
    * Such a guest keeps its policy while it runs, and a registry that lost data may admit it as new.
    * Only a claim lets the gateway check whether a commit has weakened its mode.
    */
-  #lacksClaim(push: GuestPush): boolean {
+  #lacksClaim(push: DecodedPush): boolean {
     const { guests } = this.installer.latest;
     this.#unclaimed = new Set([...this.#unclaimed, ...push.gone].filter((id) => guests.has(id)));
     return this.installer.wouldWeaken(push, this.#unclaimed);
   }
 
   /** A gateway ignores reports about workloads that are not yet guests, so resend those. */
-  #updateReports({ heads, gone }: GuestPush): void {
+  #updateReports({ guests: pushed, gone }: DecodedPush): void {
     const { guests } = this.installer.latest;
-    const isHeld = ({ workload }: GuestHead) => guests.get(workload)?.isDeparted === false;
+    const heads = pushed.filter(({ digest }) => digest !== undefined);
+    const isHeld = ({ workload }: ReceivedGuest) => guests.get(workload)?.isDeparted === false;
     this.#reports.resend(heads.filter((head) => !isHeld(head)).map(({ workload }) => workload));
     this.#reports.resendIfDifferent(heads.filter((head) => isHeld(head) || head.instance !== ""));
     for (const workload of gone) this.#reports.onGone(workload);
@@ -267,7 +261,7 @@ export class GuestMember implements ApplyTarget {
     if (push !== undefined) {
       this.queue.acknowledge(push, rejections, (session) => {
         this.#reportedStatus = this.#status;
-        return encodeGuestAck(session, push.seq, rejections, this.#status, this.#areStepsRejected);
+        return encodeGuestAck(session, push.seq, rejections, this.#status, this.#lacksBase);
       });
     }
     this.#scheduleStatus();

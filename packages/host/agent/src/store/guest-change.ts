@@ -1,25 +1,24 @@
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
 import { BinaryReader, BinaryWriter } from "@bufbuild/protobuf/wire";
-import { unwrap } from "@ringwall/basics";
-import type { BodyWithSets } from "@ringwall/guest-tables";
-import { type ContentSet, contentSets, setDifference } from "@ringwall/rendered";
+import { guestBody } from "@ringwall/guest-tables";
+import { describeSet, GuestDecoder, GuestEncoder, RenderedError } from "@ringwall/rendered";
 import { sameInputs } from "@ringwall/streams";
-import {
-  BodyManifestSchema,
-  fromHex,
-  GuestPushSchema,
-  type SetChange,
-  SetKind,
-} from "@ringwall/wire";
-import { BodyAssembler } from "../guests/body-assembler.ts";
-import { type GuestRecord, type GuestState, hasStandIn } from "../guests/guest-record.ts";
-import { decodeHeadsFile, encodeHeadsFile, restoreHead } from "./guest-heads-file.ts";
-import { readManifestPatch, writeManifestPatch } from "./manifest-patch.ts";
+import { type BodyDigest, GuestPushSchema } from "@ringwall/wire";
+import { type GuestRecord, type GuestState, withStandIn } from "../guests/guest-record.ts";
+
+/**
+ * A journal's record of a change: a zero byte, the host's id after its length as a varint, and a GuestPush.
+ * Addresses are left out, because other guests may have them after a reboot. A guest with a stand-in
+ * has a head with the digest of its own body.
+ */
+
+const FIRST_BYTE = 0;
+const NO_ADDRESSES: readonly string[] = [];
 
 /** The difference between two lists of guests, as a journal stores it. */
 export interface EncodedChange {
   readonly bytes: Uint8Array;
-  /** The total size of the new sets, all of which a replay must hash. */
+  /** The total size of the changed sets, all of which a replay must hash. */
   readonly members: number;
 }
 
@@ -27,119 +26,88 @@ export interface EncodedChange {
 export function isStoredAlike(before: GuestState | undefined, after: GuestState): boolean {
   if (before?.guests.size !== after.guests.size) return false;
   if (before.networks.join() !== after.networks.join()) return false;
-  return before.guests === after.guests || changedGuests(before, after).size === 0;
+  for (const guest of before.guests === after.guests ? [] : after.guests.values())
+    if (!isStored(before, guest)) return false;
+  return true;
 }
 
-/**
- * Encodes a change: a file of heads with the changed guests and a GuestPush with `gone` and `sets`,
- * each after its length as a varint, and then a patch for each new manifest.
- */
-export function encodeChange(host: string, before: GuestState, after: GuestState): EncodedChange {
-  const guests = changedGuests(before, after);
-  const held = bodiesByDigest(before);
-  const knownBodies = [...held.values()];
-  const patches = new BinaryWriter();
-  const sets = new Map<
-    string,
-    { readonly from: ContentSet | undefined; readonly to: ContentSet }
-  >();
-  for (const [body, base] of newBodies(guests.values(), before, held)) {
-    const baseSets = contentSets(base?.policy);
-    const replaced = new Map<string, string>();
-    for (const [key, to] of contentSets(body.policy)) {
-      const from = baseSets.get(key);
-      if (from?.digest === to.digest) continue;
-      if (from !== undefined && !body.sets.has(from.digest)) replaced.set(from.digest, to.digest);
-      if (sets.get(to.digest)?.from === undefined) sets.set(to.digest, { from, to });
+/** Encodes the changes of one journal. */
+export class ChangeWriter {
+  readonly #host: string;
+  readonly #encoder = new GuestEncoder();
+
+  constructor(host: string) {
+    this.#host = host;
+  }
+
+  /** `before` is the result of the previous change. */
+  encode(before: GuestState, after: GuestState): EncodedChange {
+    const changed = [...after.guests.values()]
+      .filter((guest) => !isStored(before, guest))
+      .map(({ workload, epoch, version, inputs, instance, body, lostDigest }) => {
+        const [policy, digest, addresses] = [body.policy, lostDigest, NO_ADDRESSES];
+        return { workload, epoch, version, inputs, instance, addresses, policy, digest };
+      });
+    const gone = [...before.guests.keys()].filter((workload) => !after.guests.has(workload));
+    const encoded = this.#encoder.encode(changed, gone);
+    const push = create(GuestPushSchema, {
+      ...encoded,
+      sets: encoded.sets.map(describeSet),
+      networks: { cidrs: [...after.networks] },
+    });
+    const writer = new BinaryWriter().uint32(FIRST_BYTE).string(this.#host);
+    return {
+      bytes: writer.raw(toBinary(GuestPushSchema, push)).finish(),
+      members: encoded.sets.reduce((sum, { set }) => sum + set.members.length, 0),
+    };
+  }
+}
+
+/** Replays the changes of one journal. */
+export class ChangeReader {
+  readonly #host: string;
+  readonly #decoder = new GuestDecoder();
+
+  constructor(host: string) {
+    this.#host = host;
+  }
+
+  /** False for a record of an old format. */
+  static reads(record: Uint8Array): boolean {
+    return record[0] === FIRST_BYTE;
+  }
+
+  /** Returns the guests after a change. Throws if it is malformed or another host's. */
+  apply(before: GuestState, record: Uint8Array): GuestState {
+    const reader = new BinaryReader(record.subarray(1));
+    const host = reader.string();
+    if (host !== this.#host) throw new Error(`it belongs to workload "${host}"`);
+    const push = fromBinary(GuestPushSchema, record.subarray(1 + reader.pos));
+    const guests = new Map(before.guests);
+    for (const workload of push.gone) guests.delete(workload);
+    for (const { policy, digest, ...position } of this.#decoder.decode(push)) {
+      if (policy instanceof RenderedError) throw policy;
+      const [guest, body] = [{ ...position, isDeparted: false }, guestBody(policy)];
+      const isOwn = digest === undefined || digest === body.digest;
+      // The cast is safe: the writer took the digest from a `lostDigest`.
+      const restored = isOwn
+        ? { ...guest, body }
+        : withStandIn(guest, policy.mode, digest as BodyDigest);
+      guests.set(guest.workload, restored);
     }
-    writeManifestPatch(patches, body, base, replaced);
+    return { guests, networks: push.networks?.cidrs ?? [] };
   }
-  const newSets = [...sets.values()].filter(
-    ({ to }) => !knownBodies.some((body) => body.sets.has(to.digest)),
-  );
-  const push = create(GuestPushSchema, {
-    gone: [...before.guests.keys()].filter((workload) => !after.guests.has(workload)),
-    sets: newSets.map(({ from, to }) => describeSet(from, to)),
-  });
-  const bytes = new BinaryWriter()
-    .bytes(encodeHeadsFile(host, { guests, networks: after.networks }))
-    .bytes(toBinary(GuestPushSchema, push))
-    .raw(patches.finish())
-    .finish();
-  return { bytes, members: newSets.reduce((sum, { to }) => sum + to.members.length, 0) };
 }
 
-/** Returns the guests after an encoded change. Throws if it is malformed or another host's. */
-export function applyChange(host: string, before: GuestState, bytes: Uint8Array): GuestState {
-  const reader = new BinaryReader(bytes);
-  const stored = unwrap(decodeHeadsFile(reader.bytes()));
-  if (stored.host !== host) throw new Error(`it belongs to workload "${stored.host}"`);
-  const push = fromBinary(GuestPushSchema, reader.bytes());
-  const held = bodiesByDigest(before);
-  while (reader.pos < reader.len) {
-    push.manifests.push(fromBinary(BodyManifestSchema, readManifestPatch(reader, held)));
-  }
-  const assembler = new BodyAssembler(held.values(), push);
-  const guests = new Map(before.guests);
-  for (const workload of push.gone) guests.delete(workload);
-  for (const head of stored.heads) {
-    const body = assembler.body(head.digest);
-    guests.set(head.workload, restoreHead(head, body.ok ? body.value : undefined));
-  }
-  return { guests, networks: stored.networks };
-}
-
-function changedGuests(before: GuestState, after: GuestState): Map<string, GuestRecord> {
-  const changed = new Map<string, GuestRecord>();
-  for (const guest of after.guests.values()) {
-    const known = before.guests.get(guest.workload);
-    if (known !== guest && !hasSameHead(known, guest)) changed.set(guest.workload, guest);
-  }
-  return changed;
-}
-
-function hasSameHead(one: GuestRecord | undefined, other: GuestRecord): boolean {
+function isStored({ guests }: GuestState, guest: GuestRecord): boolean {
+  const known = guests.get(guest.workload);
   return (
-    one?.version === other.version &&
-    one.epoch === other.epoch &&
-    one.digest === other.digest &&
-    one.body.digest === other.body.digest &&
-    one.instance === other.instance &&
-    sameInputs(one.inputs, other.inputs)
+    known === guest ||
+    (known?.version === guest.version &&
+      known.epoch === guest.epoch &&
+      known.instance === guest.instance &&
+      known.lostDigest === guest.lostDigest &&
+      sameInputs(known.inputs, guest.inputs) &&
+      (known.body === guest.body || known.body.digest === guest.body.digest))
   );
-}
-
-function bodiesByDigest({ guests }: GuestState): Map<string, BodyWithSets> {
-  const bodies = new Map<string, BodyWithSets>();
-  for (const guest of guests.values()) if (!hasStandIn(guest)) bodies.set(guest.digest, guest.body);
-  return bodies;
-}
-
-/** Returns the bodies that are not held, each with the body that one of its guests had before. */
-function newBodies(
-  changed: Iterable<GuestRecord>,
-  before: GuestState,
-  held: ReadonlyMap<string, BodyWithSets>,
-): Map<BodyWithSets, BodyWithSets | undefined> {
-  const bases = new Map<BodyWithSets, BodyWithSets | undefined>();
-  for (const guest of changed) {
-    if (hasStandIn(guest) || held.has(guest.digest) || bases.get(guest.body)) continue;
-    bases.set(guest.body, held.get(before.guests.get(guest.workload)?.digest ?? ""));
-  }
-  return bases;
-}
-
-/** Describes a set by its difference from another, or whole if that is shorter. */
-function describeSet(from: ContentSet | undefined, to: ContentSet): SetChange {
-  const whole: SetChange = {
-    $typeName: "ringwall.v1.SetChange",
-    kind: to.kind === "peers" ? SetKind.PEERS : SetKind.ENDPOINTS,
-    from: new Uint8Array(),
-    to: fromHex(to.digest),
-    added: to.members,
-    removed: [],
-  };
-  const edit = from && setDifference(from.members, to.members, to.kind);
-  const isShorter = edit && edit.added.length + edit.removed.length < to.members.length;
-  return isShorter ? { ...whole, ...edit, from: fromHex(from.digest) } : whole;
 }

@@ -136,7 +136,7 @@ async function readJournal(
   try {
     const found = await replayJournal(host, path);
     const lost = [...(found.prepared?.guests.values() ?? [])].find(hasStandIn);
-    if (lost) faults.push(describeLostBody(lost.workload, `body ${lost.digest} is missing`));
+    if (lost) faults.push(describeLostBody(lost.workload, "its body is missing"));
     return found;
   } catch (thrown) {
     if (systemCode(thrown) === "ENOENT") return undefined;

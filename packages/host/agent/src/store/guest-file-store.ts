@@ -2,9 +2,13 @@ import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { AgentError, messageOf } from "@ringwall/basics";
 import { DerivedFile, unwritableError } from "@ringwall/files";
-import { type GuestRecord, type GuestState, NO_GUESTS } from "../guests/guest-record.ts";
+import {
+  type GuestRecord,
+  type GuestState,
+  NO_GUESTS,
+  staleGuestReason,
+} from "../guests/guest-record.ts";
 import { describeLostPolicies } from "../guests/lost-policies.ts";
-import { staleGuestReason } from "../policy-position.ts";
 import { GuestDirectory } from "./guest-directory.ts";
 import type { GuestStore, StoredGuests } from "./guest-store.ts";
 import { findLostGuests, GuestWatermark, reaches } from "./guest-watermark.ts";

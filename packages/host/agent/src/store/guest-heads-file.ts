@@ -2,11 +2,11 @@ import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
 import { BinaryReader, BinaryWriter } from "@bufbuild/protobuf/wire";
 import { failure, type Result, success } from "@ringwall/basics";
 import { frame, unframe } from "@ringwall/files";
-import { type BodyWithSets, createStandIn } from "@ringwall/guest-tables";
+import type { GuestBody } from "@ringwall/guest-tables";
 import { WireWriter } from "@ringwall/rendered";
-import { EnforcementMode, GuestPushSchema, type Inputs } from "@ringwall/wire";
+import { type BodyDigest, EnforcementMode, GuestPushSchema, type Inputs } from "@ringwall/wire";
 import { digestToHex } from "../digest.ts";
-import type { GuestRecord, GuestState } from "../guests/guest-record.ts";
+import { type GuestRecord, type GuestState, withStandIn } from "../guests/guest-record.ts";
 import type { PolicyPosition } from "../policy-position.ts";
 
 const HEADS_MAGIC = "RWGUEST1";
@@ -17,7 +17,6 @@ const HEAD = {
   workload: 0x0a,
   epoch: 0x10,
   version: 0x18,
-  digest: 0x22,
   inputsIndex: 0x28,
   instance: 0x3a,
 };
@@ -25,7 +24,9 @@ const HEAD = {
 const writer = new WireWriter();
 
 /** A guest as the file of heads has it. The mode is repeated here in case the body is lost. */
-export interface StoredHead extends PolicyPosition {
+export interface StoredHead extends Omit<PolicyPosition, "digest"> {
+  /** Empty unless the file is of an old format. */
+  readonly digest: BodyDigest | "";
   readonly workload: string;
   readonly instance: string;
   readonly mode: EnforcementMode;
@@ -40,10 +41,11 @@ export interface StoredHeads {
 
 /** Returns the guest for a stored head, with a stand-in if its body is lost. */
 export function restoreHead(
-  { mode, ...head }: StoredHead,
-  body: BodyWithSets | undefined,
+  { mode, digest, ...head }: StoredHead,
+  body: GuestBody | undefined,
 ): GuestRecord {
-  return { ...head, body: body ?? createStandIn(mode), addresses: [], isDeparted: false };
+  const guest = { ...head, addresses: [], isDeparted: false };
+  return body === undefined ? withStandIn(guest, mode, digest) : { ...guest, body };
 }
 
 /** Returns the fault for a guest that is restored with a stand-in. */
@@ -57,7 +59,7 @@ export function describeLostBody(workload: string, reason: string): string {
 /**
  * Encodes a file of heads. Its frame holds the host's id, a GuestPush with heads, inputs and
  * networks, and one byte with the mode of each head; each part follows its length as a varint.
- * Addresses are left out, because other guests may have them after a reboot.
+ * The heads have neither digests nor addresses.
  */
 export function encodeHeadsFile(host: string, { guests, networks }: GuestState): Uint8Array {
   const records = [...guests.values()];
@@ -66,12 +68,11 @@ export function encodeHeadsFile(host: string, { guests, networks }: GuestState):
     if (inputs !== undefined && !indexes.has(inputs)) indexes.set(inputs, indexes.size);
   }
   writer.reset();
-  for (const { workload, epoch, version, digest, inputs, instance } of records) {
+  for (const { workload, epoch, version, inputs, instance } of records) {
     const begun = writer.begin(HEADS_TAG);
     writer.text(HEAD.workload, workload);
     writer.uint64(HEAD.epoch, epoch);
     writer.uint64(HEAD.version, version);
-    writer.hex(HEAD.digest, digest);
     writer.uint32(HEAD.inputsIndex, (inputs && indexes.get(inputs)) ?? indexes.size);
     writer.text(HEAD.instance, instance);
     writer.end(begun);
@@ -98,7 +99,7 @@ export function decodeHeadsFile(bytes: Uint8Array): Result<StoredHeads> {
     const heads: StoredHead[] = [];
     for (const [at, head] of push.heads.entries()) {
       const { workload, epoch, version, instance } = head;
-      const digest = digestToHex(head.digest);
+      const digest = head.digest.length === 0 ? "" : digestToHex(head.digest);
       const mode = Object.values(EnforcementMode).find((known) => known === modes[at]);
       if (digest === undefined || mode === undefined)
         return failure(`guest "${workload}" is incomplete`);

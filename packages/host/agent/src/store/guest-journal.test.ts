@@ -72,7 +72,7 @@ describe.each([100, 400])("one peer for 2 of %i guests", (count) => {
       expect(disk.counts.bytes).toBeLessThan(2_000);
     }
     const { saved } = await open().load();
-    expect(saved.guests.get("g1")?.body.digest).toBe(state.guests.get("g1")?.digest);
+    expect(saved.guests.get("g1")?.body.digest).toBe(state.guests.get("g1")?.body.digest);
   });
 });
 

@@ -2,7 +2,8 @@ import { readFile } from "node:fs/promises";
 import { unwrap } from "@ringwall/basics";
 import { decodeJournal, JournalFile } from "@ringwall/files";
 import { type GuestState, NO_GUESTS } from "../guests/guest-record.ts";
-import { applyChange, encodeChange, isStoredAlike } from "./guest-change.ts";
+import { ChangeReader, ChangeWriter, isStoredAlike } from "./guest-change.ts";
+import { applyManifestChange } from "./old-formats/manifest-journal.ts";
 
 /** A journal may grow by this much, or by its initial size if that is more. */
 const MAX_GROWTH_BYTES = 1024 * 1024;
@@ -24,7 +25,7 @@ export interface ReplayedGuests {
 
 /** A file of changes to a host's guests. The first change starts from no guests. */
 export class GuestJournal {
-  readonly #host: string;
+  readonly #writer: ChangeWriter;
   readonly #file: JournalFile;
   readonly #maxBytes: number;
   #latest: GuestState;
@@ -32,8 +33,13 @@ export class GuestJournal {
   #changes = 0;
   #changedMembers = 0;
 
-  private constructor(host: string, file: JournalFile, latest: GuestState, isInstalled: boolean) {
-    this.#host = host;
+  private constructor(
+    writer: ChangeWriter,
+    file: JournalFile,
+    latest: GuestState,
+    isInstalled: boolean,
+  ) {
+    this.#writer = writer;
     this.#file = file;
     this.#maxBytes = file.size + Math.max(file.size, MAX_GROWTH_BYTES);
     this.#latest = latest;
@@ -47,20 +53,21 @@ export class GuestJournal {
     saved: GuestState | undefined,
     prepared: GuestState,
   ): Promise<GuestJournal> {
-    const records = saved ? [encodeChange(host, NO_GUESTS, saved).bytes, INSTALLED] : [];
+    const writer = new ChangeWriter(host);
+    const records = saved ? [writer.encode(NO_GUESTS, saved).bytes, INSTALLED] : [];
     const isInstalled = isStoredAlike(saved, prepared);
-    if (!isInstalled) records.push(encodeChange(host, saved ?? NO_GUESTS, prepared).bytes);
-    return new GuestJournal(host, await JournalFile.create(path, records), prepared, isInstalled);
+    if (!isInstalled) records.push(writer.encode(saved ?? NO_GUESTS, prepared).bytes);
+    return new GuestJournal(writer, await JournalFile.create(path, records), prepared, isInstalled);
   }
 
   /**
    * Appends the change to `state`, if any. If the state is installed, it also records that and syncs.
-   * Returns false, and writes nothing, if the journal is full.
+   * Returns false, and writes nothing, if the journal is full. It must then be replaced, as after a failure.
    */
   async append(state: GuestState, isInstalled: boolean): Promise<boolean> {
     if (!isStoredAlike(this.#latest, state)) {
       if (this.#changes >= MAX_CHANGES || this.#changedMembers >= MAX_CHANGED_MEMBERS) return false;
-      const { bytes, members } = encodeChange(this.#host, this.#latest, state);
+      const { bytes, members } = this.#writer.encode(this.#latest, state);
       if (this.#file.size + bytes.length > this.#maxBytes) return false;
       await this.#file.append(bytes, { sync: false });
       this.#changes += 1;
@@ -82,11 +89,13 @@ export class GuestJournal {
  */
 export async function replayJournal(host: string, path: string): Promise<ReplayedGuests> {
   const content = unwrap(decodeJournal(await readFile(path)));
+  const reader = new ChangeReader(host);
   let saved: GuestState | undefined;
   let prepared: GuestState | undefined;
   for (const record of content.records) {
     if (record.length === INSTALLED.length) saved = prepared;
-    else prepared = applyChange(host, prepared ?? NO_GUESTS, record);
+    else if (ChangeReader.reads(record)) prepared = reader.apply(prepared ?? NO_GUESTS, record);
+    else prepared = applyManifestChange(host, prepared ?? NO_GUESTS, record);
   }
   return { saved, prepared, isSynced: content.isSynced };
 }

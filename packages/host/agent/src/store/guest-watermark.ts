@@ -2,11 +2,13 @@ import { readFile } from "node:fs/promises";
 import { BinaryReader, BinaryWriter } from "@bufbuild/protobuf/wire";
 import { messageOf, systemCode, unwrap } from "@ringwall/basics";
 import { decodeJournal, JournalFile } from "@ringwall/files";
-import { createStandIn } from "@ringwall/guest-tables";
 import { deniedPeers } from "@ringwall/host-table";
-import { EnforcementMode } from "@ringwall/wire";
-import { type GuestRecord, type GuestState, isEnforced } from "../guests/guest-record.ts";
-import { staleGuestReason } from "../policy-position.ts";
+import {
+  type GuestRecord,
+  type GuestState,
+  isEnforced,
+  staleGuestReason,
+} from "../guests/guest-record.ts";
 import { decodeHeadsFile, encodeHeadsFile, restoreHead } from "./guest-heads-file.ts";
 
 /** The file may grow by this much, or by its initial size if that is more. */
@@ -120,13 +122,12 @@ function encode(host: string, guests: Guests, gone: readonly string[]): Uint8Arr
 
 function replay(host: string, bytes: Buffer): Guests {
   const content = unwrap(decodeJournal(bytes));
-  const standIn = createStandIn(EnforcementMode.ENFORCED);
   const guests = new Map<string, GuestRecord>();
   for (const record of content.records) {
     const reader = new BinaryReader(record);
     const stored = unwrap(decodeHeadsFile(reader.bytes()));
     if (stored.host !== host) throw new Error(`it belongs to workload "${stored.host}"`);
-    for (const head of stored.heads) guests.set(head.workload, restoreHead(head, standIn));
+    for (const head of stored.heads) guests.set(head.workload, restoreHead(head, undefined));
     while (reader.pos < reader.len) guests.delete(reader.string());
   }
   return guests;

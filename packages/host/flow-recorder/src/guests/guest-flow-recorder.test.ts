@@ -122,7 +122,7 @@ describe("GuestFlowRecorder", () => {
         },
       },
       link: {
-        policies: () => policies,
+        policyOf: (workload) => policies.get(workload),
         watch: () => () => undefined,
         isOpen: () => true,
         send: (guest, body) => {

@@ -28,7 +28,7 @@ const LOG_LABEL = "guests";
 /** The part of a host's session that a recorder uses. */
 interface GuestMessenger {
   /** Returns the installed policies, by guest. */
-  policies(): ReadonlyMap<string, InstalledPolicy>;
+  policyOf(workload: string): InstalledPolicy | undefined;
   /** Calls `changed` after each install. Returns a function that stops this. */
   watch(changed: () => void): () => void;
   isOpen(): boolean;
@@ -132,10 +132,9 @@ export class GuestFlowRecorder {
     const bindings = enforcer.bound();
     if (bindings === undefined || this.#tracker === undefined) return false;
     const hasChanged = this.#tracker.update(bindings.guests, this.#reader.nowS());
-    const installed = link.policies();
     for (const run of this.#ledger.runs) {
       if (run.endS === undefined || run.policy === undefined)
-        run.policy = installed.get(run.identity.workload) ?? run.policy;
+        run.policy = link.policyOf(run.identity.workload) ?? run.policy;
     }
     return hasChanged;
   }

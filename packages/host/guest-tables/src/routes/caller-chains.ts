@@ -16,9 +16,9 @@ import {
   GUEST_HOOKS,
   regularChain,
 } from "@ringwall/nftables";
-import { isFollowedRoute } from "@ringwall/rendered";
+import { contentSet, isFollowedRoute } from "@ringwall/rendered";
 import { type Endpoint, VIRTUAL_V6_CIDR } from "@ringwall/routes";
-import { memoize, type OutboundRoute, type RouteManifest, toHex } from "@ringwall/wire";
+import { memoize, type OutboundRoute } from "@ringwall/wire";
 import type { GuestBody } from "../guest-body.ts";
 import { GUEST_SETS, mapName } from "../table/bindings.ts";
 import { UNLESS_LEASED } from "./cluster-lease.ts";
@@ -43,16 +43,21 @@ const BASE_CHAINS = [
 ];
 
 /** Bodies share their equal routes, so each is hashed once. */
-const routeKey = memoize(({ splits, ...route }: RouteManifest): string =>
+const routeKey = memoize(({ splits, ...route }: OutboundRoute): string =>
   digestOf([
     route,
-    splits.map(({ key, weight, endpoints, port }) => [key, weight, toHex(endpoints), port]),
+    splits.map(({ key, weight, endpoints, port }) => [
+      key,
+      weight,
+      contentSet(endpoints, "endpoints").digest,
+      port,
+    ]),
   ]),
 );
 
 /** For each of a body's routes, a key that is equal only for equal routes. */
-export const routeKeys = memoize(({ manifest }: GuestBody): readonly string[] =>
-  manifest.routes.map(routeKey),
+export const routeKeys = memoize(({ policy }: GuestBody): readonly string[] =>
+  policy.outboundRoutes.map(routeKey),
 );
 
 /** A route's chains, and their common prefix. */

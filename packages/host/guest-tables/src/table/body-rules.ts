@@ -1,7 +1,6 @@
-import { type PolicyRule, policyRules } from "@ringwall/host-table";
+import { type PolicyRule, toPolicyRule } from "@ringwall/host-table";
 import type { Direction } from "@ringwall/nftables";
-import { inexpressible } from "@ringwall/nftables";
-import { contentSets } from "@ringwall/rendered";
+import { type BodyRule, bodyRule, bodyRules, contentSet } from "@ringwall/rendered";
 import { memoize, RuleAction, RuleDirection } from "@ringwall/wire";
 import type { GuestBody } from "../guest-body.ts";
 
@@ -21,31 +20,32 @@ export interface GuestRule {
   readonly key: string;
 }
 
-/** One body's rule, before and after a change of its peers. */
-export interface RuleChange {
-  readonly from: GuestRule;
-  readonly to: GuestRule;
-}
+/** What becomes of each rule of a table, changed or not. */
+export type RuleMoves = ReadonlyMap<GuestRule, GuestRule>;
 
 /** Bodies share the objects of equal rules. */
-const knownRules = new WeakMap<PolicyRule, GuestRule>();
+const toGuestRule = memoize((source: BodyRule): GuestRule => {
+  const rule = toPolicyRule(source);
+  const { digest } = contentSet(rule.peers, "peers");
+  const direction = rule.direction === RuleDirection.OUTBOUND ? "outbound" : "inbound";
+  const tier = rule.action === RuleAction.PASS ? rule.tier : "";
+  const [setKey, identity] = [`${rule.action} ${tier} ${digest}`, `${direction} ${rule.id}`];
+  const key = JSON.stringify([identity, setKey, rule.matches, rule.domains]);
+  return { rule, direction, setKey, identity, key };
+});
 
 /** Returns a body's rules by id, in evaluation order. Throws AgentError `policy-not-expressible`. */
-export const guestRules = memoize(({ policy }: GuestBody): ReadonlyMap<string, GuestRule> => {
-  let sets: ReturnType<typeof contentSets> | undefined;
-  const create = (rule: PolicyRule): GuestRule => {
-    sets ??= contentSets(policy);
-    const digest = sets.get(`rule ${rule.id}`)?.digest;
-    if (digest === undefined) throw inexpressible(`rule "${rule.id}" has no peer set`);
-    const direction = rule.direction === RuleDirection.OUTBOUND ? "outbound" : "inbound";
-    const tier = rule.action === RuleAction.PASS ? rule.tier : "";
-    const [setKey, identity] = [`${rule.action} ${tier} ${digest}`, `${direction} ${rule.id}`];
-    const key = JSON.stringify([identity, setKey, rule.matches, rule.domains]);
-    const created: GuestRule = { rule, direction, setKey, identity, key };
-    knownRules.set(rule, created);
-    return created;
-  };
-  return new Map(
-    policyRules(policy).map((rule) => [rule.id, knownRules.get(rule) ?? create(rule)]),
-  );
+export const guestRules = memoize(
+  ({ policy }: GuestBody): ReadonlyMap<string, GuestRule> =>
+    new Map(bodyRules(policy).map((rule) => [rule.id, toGuestRule(rule)])),
+);
+
+/** Like `guestRules`, in the order of the policy's lists, which takes no sorting. */
+export const listedRules = memoize(({ policy }: GuestBody): readonly GuestRule[] => {
+  const rules: GuestRule[] = [];
+  for (const entry of [...policy.inboundRules, ...policy.orderedRules]) {
+    const rule = bodyRule(entry);
+    if (rule !== undefined) rules.push(toGuestRule(rule));
+  }
+  return rules;
 });

@@ -99,12 +99,13 @@ export type Compilation =
 
 /**
  * Compiles the table. If `before` is given, its sets and shared chains keep their names where that is
- * safe. Throws AgentError `option-invalid` for an address or a network that is not one.
+ * safe, apart from the sets with the keys in `copied`. Throws AgentError `option-invalid` for an address or a network that is not one.
  */
 export function compileTable(
   source: GuestTable,
   options: TableOptions,
   before?: CompiledTable,
+  copied: ReadonlySet<string> = new Set(),
 ): Compilation {
   const refused = new Map<BodyDigest, string>();
   const attempt = <Result>(body: GuestBody, work: () => Result): Result[] => {
@@ -116,7 +117,8 @@ export function compileTable(
     }
   };
   const callers = new CallerChains(before?.callers, options.ownAddresses);
-  const bodies = bodiesOf(source).flatMap((body) =>
+  const distinct = new Map(bodiesOf(source).map((body) => [body.digest, body]));
+  const bodies = [...distinct.values()].flatMap((body) =>
     attempt(body, () => ({
       body,
       rules: [...guestRules(body).values()],
@@ -131,7 +133,7 @@ export function compileTable(
   const sets = assignSets(
     allRules,
     before?.sets ?? NO_SETS,
-    before === undefined || refused.size > 0 ? new Map() : setMoves(before.source, source),
+    before === undefined || refused.size > 0 ? new Map() : setMoves(before.source, source, copied),
     (key, thrown) => {
       const users = bodies.filter(({ rules }) => rules.some(({ setKey }) => setKey === key));
       for (const { body } of users) refused.set(body.digest, refusalOf(thrown));
@@ -291,14 +293,12 @@ export function isClosed({ rules }: GuestBinding): boolean {
     : rules.policy.mode === EnforcementMode.ENFORCED;
 }
 
-/** Returns the bound bodies and those to keep loaded, each once. */
+/** Returns the bound bodies and those to keep loaded, each object once. */
 export function bodiesOf({ bindings, bodies }: GuestTable): readonly GuestBody[] {
-  const distinct = new Map<BodyDigest, GuestBody>();
-  for (const { rules } of bindings.values()) {
-    if (typeof rules !== "string") distinct.set(rules.digest, rules);
-  }
-  for (const body of bodies) distinct.set(body.digest, body);
-  return [...distinct.values()];
+  const distinct = new Set<GuestBody>();
+  for (const { rules } of bindings.values()) if (typeof rules !== "string") distinct.add(rules);
+  for (const body of bodies) distinct.add(body);
+  return [...distinct];
 }
 
 /** Returns the canonical prefixes in which unbound addresses are closed, apart from an engine's. */
@@ -366,7 +366,7 @@ function distinctChains(bodies: readonly BodyChains[]): Chain[] {
  * Follows each bound guest's rules, by their ids, from one table to the next. A body that stays in
  * the table is skipped, because its sets cannot be reused.
  */
-function setMoves(from: GuestTable, to: GuestTable): SetMoves {
+function setMoves(from: GuestTable, to: GuestTable, copied: ReadonlySet<string>): SetMoves {
   const moves = new Map<string, Set<string>>();
   const followed = new Set<string>();
   const staying = new Set(bodiesOf(to).map(({ digest }) => digest));
@@ -382,7 +382,7 @@ function setMoves(from: GuestTable, to: GuestTable): SetMoves {
       const targets = moves.get(setKey) ?? new Set<string>();
       moves.set(setKey, targets);
       const target = nextRules?.get(id)?.setKey;
-      if (target !== undefined) targets.add(target);
+      if (target !== undefined && !copied.has(setKey)) targets.add(target);
     }
   }
   return moves;

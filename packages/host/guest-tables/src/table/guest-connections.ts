@@ -11,10 +11,10 @@ import { type Direction, hasLabel, TO_RESOLVER } from "@ringwall/nftables";
 import { enforcedPart } from "@ringwall/rendered";
 import { EnforcementMode, RuleDirection, type WorkloadPolicy } from "@ringwall/wire";
 import { type GuestBinding, type GuestTable, holderOf } from "../guest-backend.ts";
-import { createStandIn, isClosingStandIn } from "../guest-body.ts";
+import { isClosingStandIn, standInFor } from "../guest-body.ts";
 import { isOwnNatsConnection } from "../quarantine/nats-pods.ts";
 
-const CLOSED = createStandIn(EnforcementMode.ENFORCED);
+const CLOSED = standInFor(EnforcementMode.ENFORCED);
 
 /** Returns the checks that a table makes. Its bindings must be canonical, as they are once it is compiled. */
 export function guestConnectionRules(

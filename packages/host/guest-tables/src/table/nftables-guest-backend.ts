@@ -216,7 +216,8 @@ export class NftablesGuestBackend implements GuestBackend {
       return new Map(refused.map(({ digest, detail }) => [digest, detail]));
     }
     // A body that was already installed says nothing about a refused one of the same shape.
-    for (const body of this.#newBodies(source)) this.#classifier.recordAccepted(shapeOf(body));
+    for (const body of this.#classifier.hasSuspects ? this.#newBodies(source) : [])
+      this.#classifier.recordAccepted(shapeOf(body));
     this.#table = table;
     if (isCompiled) this.#guardTable = compileGuestGuard(table);
     const guests = portGuests(table.bindings, table.perimeter.bridges);

@@ -45,14 +45,9 @@ describe("a change of peers", () => {
     expect(steps(table([A]), table([A, B]))).toHaveLength(1);
   });
 
-  it("changes pass sets after other sets get stricter, and before they get looser", () => {
-    const table = (peer: string) =>
-      one([PASS, 80, [peer]], [DENY, 80, [peer]], [ALLOW, 80, [peer]]);
-    expect(steps(table(A), table(B))).toEqual([
-      "add element s1_hosts4 { 10.9.0.2 }\ndelete element s2_hosts4 { 10.9.0.1 }",
-      "delete element s0_hosts4 { 10.9.0.1 }\nadd element s0_hosts4 { 10.9.0.2 }",
-      "add element s2_hosts4 { 10.9.0.2 }\ndelete element s1_hosts4 { 10.9.0.1 }",
-    ]);
+  it("is compiled if one address changes in a pass set and in another set", () => {
+    const table = (peer: string) => one([PASS, 80, [peer]], [ALLOW, 80, [peer]]);
+    expect(steps(table(A), table(B))).toBe("compiled");
   });
 
   it("is compiled if a packet could see a mix of old and new pass sets", () => {

@@ -2,7 +2,7 @@
 
 import { type Chain, formatRule, type Rule, typedChain } from "@ringwall/nftables";
 import { RuleAction } from "@ringwall/wire";
-import type { GuestRule, RuleChange } from "./body-rules.ts";
+import type { GuestRule, RuleMoves } from "./body-rules.ts";
 import { type MatchedSets, ruleMatches } from "./shared-sets.ts";
 
 /** The chain of one rule. Bodies jump to it. */
@@ -46,13 +46,8 @@ export function assignSharedRules(
   const free = new Map(former.map((shared) => [contentOf(shared.chain.rules), shared]));
   const byKey = new Map<string, SharedRule>();
   const changed = findCandidates(rules, former).flatMap(({ guestRule, bodies }) => {
-    const { key, identity, rule } = guestRule;
-    const lines = ruleMatches(guestRule, sets).map(
-      (match): Rule => ({
-        terms: [...match, { kind: "counter" }, { kind: "accept" }],
-        comment: rule.comment,
-      }),
-    );
+    const { key, identity } = guestRule;
+    const lines = linesOf(guestRule, sets);
     const content = contentOf(lines.map(formatRule));
     const same = free.get(content);
     if (same === undefined) return lines.length === 0 ? [] : { key, identity, lines, bodies };
@@ -74,11 +69,37 @@ export function assignSharedRules(
   return { byKey, nextNumber, rewritesChains };
 }
 
-/** Returns the same chains under the keys that their rules have after sets changed in place. */
-export function rekeySharedRules(before: SharedRules, changes: readonly RuleChange[]): SharedRules {
-  const keys = new Map(changes.map(({ from, to }) => [from.key, to.key]));
-  const byKey = new Map([...before.byKey].map(([key, shared]) => [keys.get(key) ?? key, shared]));
-  return { ...before, byKey, rewritesChains: false };
+/**
+ * Returns the same chains under the keys that their rules have next, and those that get other ports by
+ * name. Returns undefined if two rules merge or one splits, or if one without a chain gets other ports.
+ */
+export function changeSharedRules(
+  before: SharedRules,
+  moves: RuleMoves,
+  sets: MatchedSets,
+): { readonly rules: SharedRules; readonly chains: ReadonlyMap<string, Chain> } | undefined {
+  const [keys, formerKeys] = [new Map<string, string>(), new Map<string, string>()];
+  const chains = new Map<string, Chain>();
+  for (const [from, to] of moves) {
+    if (keys.getOrInsert(from.key, to.key) !== to.key) return undefined;
+    if (formerKeys.getOrInsert(to.key, from.key) !== from.key) return undefined;
+    if (from.rule.shape === to.rule.shape) continue;
+    const name = before.byKey.get(from.key)?.chain.name;
+    if (name === undefined) return undefined;
+    chains.set(name, typedChain(name, linesOf(to, sets)));
+  }
+  const byKey = new Map<string, SharedRule>();
+  for (const [key, { identity, chain }] of before.byKey)
+    byKey.set(keys.get(key) ?? key, { identity, chain: chains.get(chain.name) ?? chain });
+  return { rules: { ...before, byKey, rewritesChains: chains.size > 0 }, chains };
+}
+
+function linesOf(guestRule: GuestRule, sets: MatchedSets): Rule[] {
+  const { comment } = guestRule.rule;
+  return ruleMatches(guestRule, sets).map((match) => ({
+    terms: [...match, { kind: "counter" }, { kind: "accept" }],
+    comment,
+  }));
 }
 
 /** Returns each allow rule that enough bodies have, or of which a version was shared before. */

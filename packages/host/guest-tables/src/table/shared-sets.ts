@@ -12,7 +12,7 @@ import {
   type Term,
 } from "@ringwall/nftables";
 import { RuleAction } from "@ringwall/wire";
-import type { GuestRule, RuleChange } from "./body-rules.ts";
+import type { GuestRule, RuleMoves } from "./body-rules.ts";
 
 /** The nftables sets of all rules that have the same action and peers. */
 export interface SharedSet {
@@ -23,8 +23,6 @@ export interface SharedSet {
   readonly cover: PeerCover;
   /** The ids of the rules that use the set, or that used it last. */
   readonly ruleIds: ReadonlySet<string>;
-  /** The number of those rules, counted once in each body. */
-  readonly uses: number;
   readonly parts: readonly (AddressSet & { readonly family: Family })[];
 }
 
@@ -43,7 +41,8 @@ export interface MatchedSets extends Pick<SharedSets, "byKey"> {
 
 /**
  * For each set that a bound guest uses, the keys that those guests' rules have in the next table.
- * Of the sets that the next table does not need, packets can reach only these.
+ * Of the sets that the next table does not need, packets can reach only these. A set with no keys keeps
+ * its peers.
  */
 export type SetMoves = ReadonlyMap<string, ReadonlySet<string>>;
 
@@ -72,20 +71,16 @@ export function assignSets(
   moves: SetMoves,
   refuse: (setKey: string, error: unknown) => void,
 ): SharedSets {
-  const needed = new Map<string, { rule: PolicyRule; ruleIds: Set<string>; uses: number }>();
-  for (const { rule, setKey } of rules) {
-    const entry = needed.get(setKey) ?? { rule, ruleIds: new Set<string>(), uses: 0 };
-    needed.set(setKey, entry);
-    entry.ruleIds.add(rule.id);
-    entry.uses += 1;
-  }
+  const needed = new Map<string, { rule: PolicyRule; ruleIds: Set<string> }>();
+  for (const { rule, setKey } of rules)
+    needed.getOrInsertComputed(setKey, () => ({ rule, ruleIds: new Set() })).ruleIds.add(rule.id);
   const free = new Map([...before.byKey].filter(([key]) => !needed.has(key)));
   const byKey = new Map<string, SharedSet>();
   let { nextNumber } = before;
-  for (const [key, { rule, ruleIds, uses }] of needed) {
+  for (const [key, { rule, ruleIds }] of needed) {
     const same = before.byKey.get(key);
     if (same !== undefined) {
-      byKey.set(key, { ...same, ruleIds, uses });
+      byKey.set(key, { ...same, ruleIds });
       continue;
     }
     try {
@@ -99,7 +94,6 @@ export function assignSets(
         peers,
         cover,
         ruleIds,
-        uses,
         parts: partsOf(number, rule, cover),
       });
     } catch (thrown) {
@@ -129,25 +123,20 @@ export function assignSets(
  */
 export function changeSetsInPlace(
   before: SharedSets,
-  changes: readonly RuleChange[],
+  rules: RuleMoves,
 ): { readonly sets: SharedSets; readonly parts: ReadonlyMap<string, AddressSet> } | undefined {
-  const moves = new Map<string, { readonly to: GuestRule; uses: number }>();
-  for (const { from, to } of changes) {
-    const move = moves.get(from.setKey) ?? { to, uses: 0 };
-    if (move.to.setKey !== to.setKey) return undefined;
-    move.uses += 1;
-    moves.set(from.setKey, move);
-  }
+  const moves = new Map<string, GuestRule>();
+  for (const [from, to] of rules)
+    if (moves.getOrInsert(from.setKey, to).setKey !== to.setKey) return undefined;
   const byKey = new Map<string, SharedSet>();
   const parts = new Map<string, AddressSet>();
   for (const [key, set] of before.byKey) {
     const move = moves.get(key);
-    if (move === undefined) {
+    if (move === undefined || move.setKey === key) {
       byKey.set(key, set);
       continue;
     }
-    if (move.uses !== set.uses) return undefined;
-    const { rule, setKey } = move.to;
+    const { rule, setKey } = move;
     const cover = peerCover(rule.peers, rule.id, set.peers);
     if (!isSmallChange(set.cover, cover)) return undefined;
     const changed = { ...set, peers: rule.peers, cover, parts: partsOf(set.number, rule, cover) };

@@ -1,8 +1,7 @@
 /** Builds small tables of guests for tests. */
-import { create, fromBinary } from "@bufbuild/protobuf";
-import { bodyDigest, canonical, content } from "@ringwall/rendered";
+import { create } from "@bufbuild/protobuf";
+import { canonical } from "@ringwall/rendered";
 import {
-  BodyManifestSchema,
   EnforcementMode,
   Protocol,
   type RuleAction,
@@ -11,7 +10,7 @@ import {
   WorkloadPolicySchema,
 } from "@ringwall/wire";
 import type { GuestBinding, GuestTable } from "../guest-backend.ts";
-import type { GuestBody } from "../guest-body.ts";
+import { type GuestBody, guestBody } from "../guest-body.ts";
 import { type CompiledTable, compileTable } from "../table/compile-table.ts";
 
 export const LINKS = { uplinks: ["eth0"], guestBridges: ["cni0"] };
@@ -46,9 +45,7 @@ export function body(
     domains: more?.domains ?? [],
   }));
   const policy = canonical(create(WorkloadPolicySchema, { version: 1n, mode, orderedRules }));
-  const { digest, objects } = content(policy);
-  const manifest = fromBinary(BodyManifestSchema, objects.get(digest) ?? new Uint8Array());
-  return { digest: bodyDigest(policy), manifest, policy };
+  return guestBody(policy);
 }
 
 /** Binds 10.244.0.1, 10.244.0.2 and so on. */

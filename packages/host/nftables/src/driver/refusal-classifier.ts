@@ -21,6 +21,11 @@ export class RefusalClassifier {
     this.#probe = probe;
   }
 
+  /** False while `recordAccepted` has nothing to clear. */
+  get hasSuspects(): boolean {
+    return this.#sinceMs.size > 0;
+  }
+
   /** Records that the host accepted a body, which clears any earlier refusal. */
   recordAccepted(key: string): void {
     this.#sinceMs.delete(key);

@@ -1,18 +1,22 @@
-import { create, fromBinary } from "@bufbuild/protobuf";
-import { bodyDigest, type Canonical, canonical, content, contentSets } from "@ringwall/rendered";
+import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
+import { unwrap } from "@ringwall/basics";
 import {
-  BodyManifestSchema,
+  type Canonical,
+  canonical,
+  describeSet,
+  GuestDecoder,
+  GuestEncoder,
+} from "@ringwall/rendered";
+import {
   EnforcementMode,
   type GuestPush,
   GuestPushSchema,
-  PeerSetSchema,
+  InputsSchema,
   Protocol,
-  SetKind,
   type WorkloadPolicy,
   WorkloadPolicySchema,
 } from "@ringwall/wire";
-import { digestBytes } from "../../digest.ts";
-import { acceptPush } from "../accept-push.ts";
+import { type AcceptedPush, acceptPush, decodePush } from "../accept-push.ts";
 import { type GuestState, NO_GUESTS } from "../guest-record.ts";
 
 type Body = Canonical<WorkloadPolicy>;
@@ -28,44 +32,36 @@ export function body(
   return canonical(create(WorkloadPolicySchema, { mode, inboundRules }));
 }
 
-/** Builds a push that carries each guest's body whole. `revision` is the registry revision. */
+/** Builds the next push of an encoder. `revision` is the registry revision. */
+export function nextPush(
+  encoder: GuestEncoder,
+  version: bigint,
+  bodies: Readonly<Record<string, Body>>,
+  revision = 5n,
+): GuestPush {
+  const position = { generation: 1n, configSequence: 1n, registryRevision: revision };
+  const inputs = create(InputsSchema, position);
+  const guests = Object.entries(bodies).map(([workload, policy], index) => {
+    const [instance, addresses] = [`uid-${workload}`, [`10.244.0.${index + 2}`]];
+    return { workload, epoch: 1n, version, inputs, instance, addresses, policy };
+  });
+  const encoded = encoder.encode(guests, []);
+  const push = create(GuestPushSchema, { ...encoded, sets: encoded.sets.map(describeSet) });
+  return fromBinary(GuestPushSchema, toBinary(GuestPushSchema, push));
+}
+
+/** Builds a push that builds on no other. */
 export function wholePush(
   version: bigint,
   bodies: Readonly<Record<string, Body>>,
   revision = 5n,
 ): GuestPush {
-  const push = create(GuestPushSchema, {
-    inputs: [{ generation: 1n, configSequence: 1n, registryRevision: revision }],
-    heads: Object.entries(bodies).map(([workload, policy], index) => ({
-      workload,
-      epoch: 1n,
-      version,
-      digest: digestBytes(bodyDigest(policy)),
-      addresses: [`10.244.0.${index + 2}`],
-      instance: `uid-${workload}`,
-    })),
-  });
-  const sent = new Set<string>();
-  for (const policy of Object.values(bodies)) {
-    const { digest, objects } = content(policy, (known) => sent.has(known));
-    for (const [name, bytes] of objects) {
-      sent.add(name);
-      if (name === digest) {
-        push.manifests.push(fromBinary(BodyManifestSchema, bytes));
-        continue;
-      }
-      const set = [...contentSets(policy).values()].find((each) => each.digest === name);
-      push.sets.push({
-        $typeName: "ringwall.v1.SetChange",
-        kind: set?.kind === "endpoints" ? SetKind.ENDPOINTS : SetKind.PEERS,
-        from: new Uint8Array(),
-        to: Buffer.from(name, "hex"),
-        added: fromBinary(PeerSetSchema, bytes).cidrs,
-        removed: [],
-      });
-    }
-  }
-  return push;
+  return nextPush(new GuestEncoder(), version, bodies, revision);
+}
+
+/** Validates a push that builds on no other. */
+export function acceptWhole(before: GuestState, push: GuestPush): AcceptedPush {
+  return acceptPush(before, unwrap(decodePush(new GuestDecoder(), push, [before])));
 }
 
 /** Returns the guests after a whole push. */
@@ -74,5 +70,5 @@ export function stateWith(
   bodies: Readonly<Record<string, Body>>,
   before: GuestState = { ...NO_GUESTS, networks: ["10.244.0.0/24"] },
 ): GuestState {
-  return acceptPush(before, before, wholePush(version, bodies)).state;
+  return acceptWhole(before, wholePush(version, bodies)).state;
 }

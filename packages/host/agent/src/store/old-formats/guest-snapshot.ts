@@ -9,7 +9,7 @@ import { readdir, readFile, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { failure, messageOf, type Result, success, systemCode, unwrap } from "@ringwall/basics";
 import { syncDirectory } from "@ringwall/files";
-import { type BodyWithSets, createBodyWithSets } from "@ringwall/guest-tables";
+import { type GuestBody, guestBody } from "@ringwall/guest-tables";
 import { assemble } from "@ringwall/rendered";
 import type { GuestRecord, GuestState } from "../../guests/guest-record.ts";
 import { catchRendered } from "../../rendered-result.ts";
@@ -37,7 +37,7 @@ export async function readSnapshot(
 ): Promise<ReplayedGuests | undefined> {
   if (!HEADS_FILES.some((file) => names.includes(file))) return undefined;
   const objects = await readPacks(directory, names, faults);
-  const bodies = new Map<string, BodyWithSets | undefined>();
+  const bodies = new Map<string, GuestBody | undefined>();
   const read = async (file: (typeof HEADS_FILES)[number]): Promise<GuestState | undefined> => {
     if (!names.includes(file)) return undefined;
     const heads = await readHeads(host, join(directory, file), faults);
@@ -77,7 +77,7 @@ async function readHeads(
 function assembleState(
   { heads, networks }: StoredHeads,
   objects: ReadonlyMap<string, Uint8Array>,
-  bodies: Map<string, BodyWithSets | undefined>,
+  bodies: Map<string, GuestBody | undefined>,
   faults: string[],
 ): GuestState {
   const guests = new Map<string, GuestRecord>();
@@ -92,14 +92,11 @@ function assembleState(
   return { guests, networks };
 }
 
-function assembleBody(
-  digest: string,
-  objects: ReadonlyMap<string, Uint8Array>,
-): Result<BodyWithSets> {
+function assembleBody(digest: string, objects: ReadonlyMap<string, Uint8Array>): Result<GuestBody> {
   const manifest = objects.get(digest);
   if (manifest === undefined) return failure(`body ${digest} is missing`);
   return catchRendered(() => {
-    const body = createBodyWithSets(assemble(manifest, (set) => objects.get(set), 0n));
+    const body = guestBody(assemble(manifest, (set) => objects.get(set), 0n));
     return body.digest === digest
       ? success(body)
       : failure(`body ${digest} does not match its digest`);

@@ -161,9 +161,8 @@ export type ResolvedRule = Message<"ringwall.v1.ResolvedRule"> & {
   ruleId: string;
 
   /**
-   * Peers that may connect, as CIDR strings; canonical order is byte order. With
-   * GuestClaims.takes_wide_sets, a guest's allow rule may instead have one entry "set:<hex>", which
-   * names a wide set.
+   * Peers that may connect, as CIDR strings; canonical order is byte order. In the control plane's
+   * store, a guest's allow rule may instead have one entry "set:<hex>", which names a wide set.
    *
    * @generated from field: repeated string peer_cidrs = 2;
    */

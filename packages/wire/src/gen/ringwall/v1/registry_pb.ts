@@ -425,7 +425,7 @@ export type WorkloadRecord = Message<"ringwall.v1.WorkloadRecord"> & {
   takesNodeRoutes?: boolean | undefined;
 
   /**
-   * GuestClaims.takes_wide_sets of the workload's agent.
+   * True if the workload's agent takes guests, so that their bodies may name wide sets.
    *
    * @generated from field: optional bool takes_wide_sets = 62;
    */

@@ -8,13 +8,11 @@ import type { GenEnum, GenFile, GenMessage } from "@bufbuild/protobuf/codegenv2"
 import { enumDesc, fileDesc, messageDesc } from "@bufbuild/protobuf/codegenv2";
 import type { ContainerName, ContainerNote, PublishedPort } from "./containers_pb.ts";
 import { file_ringwall_v1_containers } from "./containers_pb.ts";
-import type { BodyManifest } from "./content_pb.ts";
-import { file_ringwall_v1_content } from "./content_pb.ts";
 import type { FleetNetworks, FlowPage, FlowsStored, GuestFlowWatermarks } from "./flow_pb.ts";
 import { file_ringwall_v1_flow } from "./flow_pb.ts";
 import type { Inputs } from "./inputs_pb.ts";
 import { file_ringwall_v1_inputs } from "./inputs_pb.ts";
-import type { EnforcementMode, PolicyDelta, Protocol, WorkloadPolicy } from "./policy_pb.ts";
+import type { EnforcementMode, OrderedRule, OutboundRoute, PolicyDelta, Protocol, ResolvedRule, WorkloadPolicy } from "./policy_pb.ts";
 import { file_ringwall_v1_policy } from "./policy_pb.ts";
 import type { CheckResult, DescribedService } from "./registry_pb.ts";
 import { file_ringwall_v1_registry } from "./registry_pb.ts";
@@ -24,7 +22,7 @@ import type { Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file ringwall/v1/session.proto.
  */
 export const file_ringwall_v1_session: GenFile = /*@__PURE__*/
-  fileDesc("ChlyaW5nd2FsbC92MS9zZXNzaW9uLnByb3RvEgtyaW5nd2FsbC52MSKbBAoCVXASDwoHc2Vzc2lvbhgBIAEoBBIjCgVoZWxsbxgCIAEoCzISLnJpbmd3YWxsLnYxLkhlbGxvSAASJQoDYWNrGAMgASgLMhYucmluZ3dhbGwudjEuUG9saWN5QWNrSAASMQoJaW52ZW50b3J5GAQgASgLMhwucmluZ3dhbGwudjEuSW52ZW50b3J5UmVwb3J0SAASKwoJaGVhcnRiZWF0GAUgASgLMhYucmluZ3dhbGwudjEuSGVhcnRiZWF0SAASKQoIY291bnRlcnMYBiABKAsyFS5yaW5nd2FsbC52MS5Db3VudGVyc0gAEikKCGZhcmV3ZWxsGAcgASgLMhUucmluZ3dhbGwudjEuRmFyZXdlbGxIABImCgVmbG93cxgIIAEoCzIVLnJpbmd3YWxsLnYxLkZsb3dQYWdlSAASKwoJb2JqZWN0aW9uGAkgASgLMhYucmluZ3dhbGwudjEuT2JqZWN0aW9uSAASKwoKZ3Vlc3RzX2FjaxgKIAEoCzIVLnJpbmd3YWxsLnYxLkd1ZXN0QWNrSAASNwoLZ3Vlc3RfZmxvd3MYDCABKAsyIC5yaW5nd2FsbC52MS5HdWVzdEZsb3dXYXRlcm1hcmtzSAASMAoMZ3Vlc3RfY2xhaW1zGA0gASgLMhgucmluZ3dhbGwudjEuR3Vlc3RDbGFpbXNIABINCgVndWVzdBgLIAEoCUIGCgRib2R5Ih8KCEZhcmV3ZWxsEhMKC2lzX3NodXRkb3duGAEgASgIIroFCgVIZWxsbxINCgVub25jZRgBIAEoBhIUCgxsYXN0X3Nlc3Npb24YAiABKAQSFAoMc2NoZW1hX2xldmVsGAMgASgNEhUKDWFnZW50X3ZlcnNpb24YBCABKAkSDQoFZXBvY2gYBSABKAQSFwoPYXBwbGllZF92ZXJzaW9uGAYgASgEEg4KBmRpZ2VzdBgHIAEoDBIjCgZpbnB1dHMYCCABKAsyEy5yaW5nd2FsbC52MS5JbnB1dHMSFwoPcmVmdXNlZF9kaWdlc3RzGAkgAygMEiwKBWZhY3RzGAogAygLMh0ucmluZ3dhbGwudjEuSGVsbG8uRmFjdHNFbnRyeRIvCglpbnZlbnRvcnkYCyABKAsyHC5yaW5nd2FsbC52MS5JbnZlbnRvcnlSZXBvcnQSKgoEbW9kZRgMIAEoDjIcLnJpbmd3YWxsLnYxLkVuZm9yY2VtZW50TW9kZRIXCg9yZXRyaWVzX3JlZnVzZWQYDSABKAgSFgoOcmVmdXNlZF9kZXRhaWwYDiABKAkSGQoRdW5zdG9yZWRfaW5fZm9yY2UYDyABKAgSKQoJc2VuaW9yaXR5GBAgASgLMhYucmluZ3dhbGwudjEuU2VuaW9yaXR5EhEKCWRpc3BsYWNlZBgRIAEoCBIoCgZndWVzdHMYEiABKAsyGC5yaW5nd2FsbC52MS5HdWVzdENsYWltcxI0CgtxdWFyYW50aW5lcxgTIAMoCzIfLnJpbmd3YWxsLnYxLkVuZm9yY2VkUXVhcmFudGluZRImCghwcm9ibGVtcxgUIAMoCzIULnJpbmd3YWxsLnYxLlByb2JsZW0SHgoWZm9sbG93c19wdWxzZV9pbnRlcnZhbBgVIAEoCBosCgpGYWN0c0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEiNQoSRW5mb3JjZWRRdWFyYW50aW5lEg8KB3J1bGVfaWQYASABKAkSDgoGcHJlZml4GAIgASgJIksKCVNlbmlvcml0eRIRCglkdXBsaWNhdGUYASABKAgSFQoNZmlyc3Rfc2Vzc2lvbhgCIAEoBBIUCgxsYXN0X3Nlc3Npb24YAyABKAQibQoNSWRlbnRpdHlQcm9iZRINCgVub25jZRgBIAEoBhIPCgdnYXRld2F5GAIgASgJEikKCXNlbmlvcml0eRgDIAEoCzIWLnJpbmd3YWxsLnYxLlNlbmlvcml0eRIRCglhZGRyZXNzZXMYBCADKAkiNgoJT2JqZWN0aW9uEikKBXByb2JlGAEgASgLMhoucmluZ3dhbGwudjEuSWRlbnRpdHlQcm9iZSIdCgxIZWxsb1JlZnVzZWQSDQoFbm9uY2UYASABKAYiqAEKCVBvbGljeUFjaxINCgVlcG9jaBgBIAEoBBIPCgd2ZXJzaW9uGAIgASgEEg4KBmRpZ2VzdBgDIAEoDBImCgZzdGF0dXMYBCABKA4yFi5yaW5nd2FsbC52MS5BY2tTdGF0dXMSDgoGZGV0YWlsGAUgASgJEgsKA3NlcRgGIAEoBBImCghwcm9ibGVtcxgHIAMoCzIULnJpbmd3YWxsLnYxLlByb2JsZW0iqAYKD0ludmVudG9yeVJlcG9ydBIRCglhZGRyZXNzZXMYASADKAkSEAoIc2VydmljZXMYAiADKAkSQgoLYW5ub3RhdGlvbnMYAyADKAsyLS5yaW5nd2FsbC52MS5JbnZlbnRvcnlSZXBvcnQuQW5ub3RhdGlvbnNFbnRyeRIRCglvdXRib3VuZHMYBCADKAkSQAoKYXR0cmlidXRlcxgFIAMoCzIsLnJpbmd3YWxsLnYxLkludmVudG9yeVJlcG9ydC5BdHRyaWJ1dGVzRW50cnkSEAoIZHJhaW5pbmcYBiABKAgSEAoIaW5zdGFuY2UYByABKAkSJwoFY2hlY2sYCCABKAsyGC5yaW5nd2FsbC52MS5DaGVja1Jlc3VsdBIXCgpjb25maXJtX2lkGAkgASgESACIAQESLQoJY29udGFpbmVyGAogASgLMhoucmluZ3dhbGwudjEuQ29udGFpbmVyTmFtZRIXCg9sb2NhbF9hZGRyZXNzZXMYCyADKAkSMwoPcHVibGlzaGVkX3BvcnRzGAwgAygLMhoucmluZ3dhbGwudjEuUHVibGlzaGVkUG9ydBIbChN1bmRlY2lkZWRfYWRkcmVzc2VzGA0gAygJEjkKEmRlc2NyaWJlZF9zZXJ2aWNlcxgOIAMoCzIdLnJpbmd3YWxsLnYxLkRlc2NyaWJlZFNlcnZpY2USGAoQZHJhaW5lZF9zZXJ2aWNlcxgPIAMoCRIYChBjb25maXJtX3NlcnZpY2VzGBAgAygJEiEKFHJ1bnNfd2l0aG91dF9hZGRyZXNzGBEgASgISAGIAQESHwoSYW5ub3RhdGlvbl9wcm9ibGVtGBIgASgJSAKIAQEaMgoQQW5ub3RhdGlvbnNFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBGjEKD0F0dHJpYnV0ZXNFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBQg0KC19jb25maXJtX2lkQhcKFV9ydW5zX3dpdGhvdXRfYWRkcmVzc0IVChNfYW5ub3RhdGlvbl9wcm9ibGVtIp0CCglIZWFydGJlYXQSDQoFZXBvY2gYASABKAQSDwoHdmVyc2lvbhgCIAEoBBIOCgZkaWdlc3QYAyABKAwSEAoIbGFzdF9zZXEYBCABKAQSEwoLZHJpZnRfY291bnQYBSABKAQSEAoIZmxvd3NfaWQYBiABKAQSGgoSZmxvd3NfdW50aWxfdW5peF9zGAcgASgEEi4KDG5hbWVfcHJvYmxlbRgIIAEoCzIYLnJpbmd3YWxsLnYxLk5hbWVQcm9ibGVtEiYKCHByb2JsZW1zGAkgAygLMhQucmluZ3dhbGwudjEuUHJvYmxlbRIzCg9jb250YWluZXJfbm90ZXMYCiADKAsyGi5yaW5nd2FsbC52MS5Db250YWluZXJOb3RlIkAKB1Byb2JsZW0SJgoEa2luZBgBIAEoDjIYLnJpbmd3YWxsLnYxLlByb2JsZW1LaW5kEg0KBWNhdXNlGAIgASgJIi8KC05hbWVQcm9ibGVtEg0KBWNhdXNlGAEgASgJEhEKCXdvcmtsb2FkcxgCIAMoCSL/AQoIQ291bnRlcnMSDQoFZXBvY2gYASABKAQSDwoHdmVyc2lvbhgCIAEoBBI8CgxydWxlX3BhY2tldHMYAyADKAsyJi5yaW5nd2FsbC52MS5Db3VudGVycy5SdWxlUGFja2V0c0VudHJ5EisKC3dvdWxkX2Ryb3BzGAQgAygLMhYucmluZ3dhbGwudjEuV291bGREcm9wEjQKFG91dGJvdW5kX3dvdWxkX2Ryb3BzGAUgAygLMhYucmluZ3dhbGwudjEuV291bGREcm9wGjIKEFJ1bGVQYWNrZXRzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgEOgI4ASJjCglXb3VsZERyb3ASDgoGc291cmNlGAEgASgJEicKCHByb3RvY29sGAIgASgOMhUucmluZ3dhbGwudjEuUHJvdG9jb2wSDAoEcG9ydBgDIAEoDRIPCgdwYWNrZXRzGAQgASgEIrYFCgREb3duEhMKC3dvcmtsb2FkX2lkGAEgASgJEg8KB3Nlc3Npb24YAiABKAQSCwoDc2VxGAMgASgEEg0KBWVwb2NoGAQgASgEEhQKDGhlYWRfdmVyc2lvbhgFIAEoBBIOCgZkaWdlc3QYBiABKAwSIwoGaW5wdXRzGAcgASgLMhMucmluZ3dhbGwudjEuSW5wdXRzEioKCWhlbGxvX2FjaxgIIAEoCzIVLnJpbmd3YWxsLnYxLkhlbGxvQWNrSAASLwoIc25hcHNob3QYCSABKAsyGy5yaW5nd2FsbC52MS5Xb3JrbG9hZFBvbGljeUgAEikKBWRlbHRhGAogASgLMhgucmluZ3dhbGwudjEuUG9saWN5RGVsdGFIABIrCgVjaHVuaxgLIAEoCzIaLnJpbmd3YWxsLnYxLlNuYXBzaG90Q2h1bmtIABIrCglkaXJlY3RpdmUYDCABKAsyFi5yaW5nd2FsbC52MS5EaXJlY3RpdmVIABIjCgVwdWxzZRgNIAEoCzISLnJpbmd3YWxsLnYxLlB1bHNlSAASMAoMZmxvd3Nfc3RvcmVkGA4gASgLMhgucmluZ3dhbGwudjEuRmxvd3NTdG9yZWRIABI0Cg5pZGVudGl0eV9wcm9iZRgQIAEoCzIaLnJpbmd3YWxsLnYxLklkZW50aXR5UHJvYmVIABIyCg1oZWxsb19yZWZ1c2VkGBEgASgLMhkucmluZ3dhbGwudjEuSGVsbG9SZWZ1c2VkSAASKAoGZ3Vlc3RzGBIgASgLMhYucmluZ3dhbGwudjEuR3Vlc3RQdXNoSAASMQoLZ3Vlc3RfY2h1bmsYEyABKAsyGi5yaW5nd2FsbC52MS5TbmFwc2hvdENodW5rSAASGQoRcm9sbGJhY2tfYWZ0ZXJfbXMYDyABKARCBgoEYm9keSKDAQoISGVsbG9BY2sSDQoFbm9uY2UYASABKAYSDwoHZ2F0ZXdheRgCIAEoCRIdChVoZWFydGJlYXRfaW50ZXJ2YWxfbXMYAyABKA0SDQoFc3RhdGUYBCABKAkSDgoGZGV0YWlsGAUgASgJEhkKEXB1bHNlX2ludGVydmFsX21zGAYgASgNIlcKDVNuYXBzaG90Q2h1bmsSCgoCaWQYASABKAQSDQoFaW5kZXgYAiABKA0SDQoFY291bnQYAyABKA0SDgoGc2hhMjU2GAQgASgMEgwKBGRhdGEYBSABKAwiWwoJRGlyZWN0aXZlEigKBGtpbmQYASABKA4yGi5yaW5nd2FsbC52MS5EaXJlY3RpdmVLaW5kEg4KBnJlYXNvbhgCIAEoCRIUCgxnYXRld2F5X2dvbmUYAyABKAgi5AEKBVB1bHNlEhAKCGxhc3Rfc2VxGAEgASgEEhUKDWFja2VkX3ZlcnNpb24YAiABKAQSFAoMY29uZmlybWVkX2lkGAMgASgEEhwKD2ZvbGxvd3NfY2x1c3RlchgEIAEoCEgAiAEBEh8KEmVuZHNfY2x1c3Rlcl9sZWFzZRgFIAEoCEgBiAEBEjIKDmZsZWV0X25ldHdvcmtzGCggASgLMhoucmluZ3dhbGwudjEuRmxlZXROZXR3b3Jrc0ISChBfZm9sbG93c19jbHVzdGVyQhUKE19lbmRzX2NsdXN0ZXJfbGVhc2UiVwoMU2Vzc2lvblRha2VuEhAKCHdvcmtsb2FkGAEgASgJEg8KB3Nlc3Npb24YAiABKAQSDwoHZ2F0ZXdheRgDIAEoCUoECAQQBVINc3RhdHVzX2Zvcm1hdCLCAQoLR3Vlc3RDbGFpbXMSJwoGY2xhaW1zGAEgAygLMhcucmluZ3dhbGwudjEuR3Vlc3RDbGFpbRINCgV0b3RhbBgCIAEoDRITCgt0YWtlc19zdGVwcxgDIAEoCBIeChF0YWtlc19ub2RlX3JvdXRlcxgEIAEoCEgAiAEBEhwKD3Rha2VzX3dpZGVfc2V0cxgFIAEoCEgBiAEBQhQKEl90YWtlc19ub2RlX3JvdXRlc0ISChBfdGFrZXNfd2lkZV9zZXRzIlMKCkd1ZXN0Q2xhaW0SEAoId29ya2xvYWQYASABKAkSIQoFY2xhaW0YAiABKAsyEi5yaW5nd2FsbC52MS5IZWxsbxIQCghpbnN0YW5jZRgDIAEoCSK0AwoJR3Vlc3RQdXNoEiwKCW1hbmlmZXN0cxgBIAMoCzIZLnJpbmd3YWxsLnYxLkJvZHlNYW5pZmVzdBIkCgRzZXRzGAIgAygLMhYucmluZ3dhbGwudjEuU2V0Q2hhbmdlEiUKBWhlYWRzGAMgAygLMhYucmluZ3dhbGwudjEuR3Vlc3RIZWFkEiMKBmlucHV0cxgEIAMoCzITLnJpbmd3YWxsLnYxLklucHV0cxIMCgRnb25lGAUgAygJEiwKCG5ldHdvcmtzGAYgASgLMhoucmluZ3dhbGwudjEuR3Vlc3ROZXR3b3JrcxIVCg1jbG9zZV9mb3JlaWduGAcgAygJEhQKDG9wZW5fZm9yZWlnbhgIIAMoCRIlCgVzdGVwcxgJIAMoCzIWLnJpbmd3YWxsLnYxLkd1ZXN0U3RlcBIUCgxzdGVwc19kaWdlc3QYCiABKAwSOAoPZmxlZXRfYWRkcmVzc2VzGAsgASgLMh8ucmluZ3dhbGwudjEuRmxlZXRBZGRyZXNzQ2hhbmdlEicKCXdpZGVfc2V0cxgMIAMoCzIULnJpbmd3YWxsLnYxLldpZGVTZXQiPAoHV2lkZVNldBIUCgxpbnB1dHNfaW5kZXgYASABKA0SDAoEbmFtZRgCIAEoCRINCgVwZWVycxgDIAEoDCJyChJGbGVldEFkZHJlc3NDaGFuZ2USEAoIaXNfd2hvbGUYASABKAgSDQoFYWRkZWQYAiADKAkSDwoHcmVtb3ZlZBgDIAMoCRITCgthZGRlZF9ub2RlcxgEIAMoCRIVCg1yZW1vdmVkX25vZGVzGAUgAygJImcKCUd1ZXN0U3RlcBIOCgZndWVzdHMYASABKAwSIwoFc3dhcHMYAiADKAsyFC5yaW5nd2FsbC52MS5TZXRTd2FwEg8KB2FkdmFuY2UYAyABKAQSFAoMaW5wdXRzX2luZGV4GAQgASgNIiMKB1NldFN3YXASDAoEZnJvbRgBIAEoDBIKCgJ0bxgCIAEoDCIeCg1HdWVzdE5ldHdvcmtzEg0KBWNpZHJzGAEgAygJImkKCVNldENoYW5nZRIiCgRraW5kGAEgASgOMhQucmluZ3dhbGwudjEuU2V0S2luZBIMCgRmcm9tGAIgASgMEgoKAnRvGAMgASgMEg0KBWFkZGVkGAQgAygJEg8KB3JlbW92ZWQYBSADKAkimAEKCUd1ZXN0SGVhZBIQCgh3b3JrbG9hZBgBIAEoCRINCgVlcG9jaBgCIAEoBBIPCgd2ZXJzaW9uGAMgASgEEg4KBmRpZ2VzdBgEIAEoDBIUCgxpbnB1dHNfaW5kZXgYBSABKA0SEQoJYWRkcmVzc2VzGAYgAygJEhAKCGluc3RhbmNlGAcgASgJEg4KBm51bWJlchgIIAEoDSKSAgoIR3Vlc3RBY2sSCwoDc2VxGAEgASgEEi8KCmV4Y2VwdGlvbnMYAiADKAsyGy5yaW5nd2FsbC52MS5HdWVzdEV4Y2VwdGlvbhIPCgd1bmJvdW5kGAMgAygJEg8KB3Byb2JsZW0YBCABKAkSIwoEZ2FwcxgFIAMoCzIVLnJpbmd3YWxsLnYxLkd1ZXN0R2FwEhoKEnByb2JsZW1faXNfc3VtbWFyeRgGIAEoCBIWCg5zdGVwc19yZWplY3RlZBgHIAEoCBIdChV3YW50c19mbGVldF9hZGRyZXNzZXMYCCABKAgSLgoMc291cmNlX2Ryb3BzGAkgAygLMhgucmluZ3dhbGwudjEuU291cmNlRHJvcHMiegoLU291cmNlRHJvcHMSEAoId29ya2xvYWQYASABKAkSKQoEa2luZBgCIAEoDjIbLnJpbmd3YWxsLnYxLlNvdXJjZURyb3BLaW5kEg8KB3BhY2tldHMYAyABKAQSDAoEbGluaxgEIAEoCRIPCgdhZGRyZXNzGAUgASgJIoYBCghHdWVzdEdhcBIQCgh3b3JrbG9hZBgBIAEoCRInCgRraW5kGAIgASgOMhkucmluZ3dhbGwudjEuR3Vlc3RHYXBLaW5kEg4KBmRldGFpbBgDIAEoCRIRCglhZGRyZXNzZXMYBCADKAkSDAoEaG9zdBgFIAEoCRIOCgZleGVtcHQYBiADKAkiRwoOR3Vlc3RFeGNlcHRpb24SEAoId29ya2xvYWQYASABKAkSIwoDYWNrGAIgASgLMhYucmluZ3dhbGwudjEuUG9saWN5QWNrKnMKCUFja1N0YXR1cxIaChZBQ0tfU1RBVFVTX1VOU1BFQ0lGSUVEEAASFgoSQUNLX1NUQVRVU19BUFBMSUVEEAESFgoSQUNLX1NUQVRVU19SRUZVU0VEEAISGgoWQUNLX1NUQVRVU19PVVRfT0ZfU1RFUBADKoQBCg1EaXJlY3RpdmVLaW5kEh4KGkRJUkVDVElWRV9LSU5EX1VOU1BFQ0lGSUVEEAASHAoYRElSRUNUSVZFX0tJTkRfUkVDT05ORUNUEAESGgoWRElSRUNUSVZFX0tJTkRfUkVFTlJPTBACEhkKFURJUkVDVElWRV9LSU5EX1JFSk9JThADKtMECgtQcm9ibGVtS2luZBIcChhQUk9CTEVNX0tJTkRfVU5TUEVDSUZJRUQQABIgChxQUk9CTEVNX0tJTkRfQlJJREdFU19OT1RfQ1VUEAESJgoiUFJPQkxFTV9LSU5EX0NPTk5FQ1RJT05TX05PVF9FTkRFRBACEicKI1BST0JMRU1fS0lORF9BRERSRVNTRVNfTk9UX1JFUE9SVEVEEAMSIgoeUFJPQkxFTV9LSU5EX05BTUVTX05PVF9MRUFSTkVEEAQSIgoeUFJPQkxFTV9LSU5EX1NPQ0tFVFNfTk9UX01PVkVEEAUSIgoeUFJPQkxFTV9LSU5EX0dVRVNUU19OT1RfUk9VVEVEEAYSGwoXUFJPQkxFTV9LSU5EX05PVF9ST1VURUQQBxIoCiRQUk9CTEVNX0tJTkRfQ09OVEFJTkVSU19OT1RfRk9MTE9XRUQQCBIjCh9QUk9CTEVNX0tJTkRfQ09OVEFJTkVSU19XQUlUSU5HEAkSJgoiUFJPQkxFTV9LSU5EX0NPTk5FQ1RJT05TX05PVF9SRVNFVBAKEiMKH1BST0JMRU1fS0lORF9SVUxFU19OT1RfVkVSSUZJRUQQCxInCiNQUk9CTEVNX0tJTkRfRVhFTVBUSU9OU19OT1RfVVBEQVRFRBAMEhwKGFBST0JMRU1fS0lORF9OT1RfR1VBUkRFRBANEiMKH1BST0JMRU1fS0lORF9HVUVTVFNfTk9UX0dVQVJERUQQDhIiCh5QUk9CTEVNX0tJTkRfUE9EU19PUEVOX0FUX0JPT1QQDypPCgdTZXRLaW5kEhgKFFNFVF9LSU5EX1VOU1BFQ0lGSUVEEAASEgoOU0VUX0tJTkRfUEVFUlMQARIWChJTRVRfS0lORF9FTkRQT0lOVFMQAirTAgoOU291cmNlRHJvcEtpbmQSIAocU09VUkNFX0RST1BfS0lORF9VTlNQRUNJRklFRBAAEiMKH1NPVVJDRV9EUk9QX0tJTkRfRk9SR0VEX0FERFJFU1MQARIfChtTT1VSQ0VfRFJPUF9LSU5EX0ZPUkdFRF9NQUMQAhIlCiFTT1VSQ0VfRFJPUF9LSU5EX0ZPUkdFRF9ORUlHSEJPVVIQAxIdChlTT1VSQ0VfRFJPUF9LSU5EX1ZMQU5fVEFHEAQSKQolU09VUkNFX0RST1BfS0lORF9ST1VURVJfQURWRVJUSVNFTUVOVBAFEhsKF1NPVVJDRV9EUk9QX0tJTkRfVFVOTkVMEAYSJQohU09VUkNFX0RST1BfS0lORF9VTlJPVVRFRF9BRERSRVNTEAcSJAogU09VUkNFX0RST1BfS0lORF9VTkVYUEVDVEVEX0xJTksQCCqZAwoMR3Vlc3RHYXBLaW5kEh4KGkdVRVNUX0dBUF9LSU5EX1VOU1BFQ0lGSUVEEAASGwoXR1VFU1RfR0FQX0tJTkRfVU5MSVNURUQQARIjCh9HVUVTVF9HQVBfS0lORF9MSVNURURfRUxTRVdIRVJFEAISGQoVR1VFU1RfR0FQX0tJTkRfQllQQVNTEAMSIAocR1VFU1RfR0FQX0tJTkRfQlJJREdFX0JZUEFTUxAEEh8KG0dVRVNUX0dBUF9LSU5EX1VOS05PV05fTElOSxAFEh4KGkdVRVNUX0dBUF9LSU5EX01BU1FVRVJBREVEEAYSIgoeR1VFU1RfR0FQX0tJTkRfT1RIRVJfQUREUkVTU0VTEAcSGgoWR1VFU1RfR0FQX0tJTkRfUFJPWElFRBAIEiEKHUdVRVNUX0dBUF9LSU5EX1NIQVJFRF9BRERSRVNTEAkSHwobR1VFU1RfR0FQX0tJTkRfTk9UX0ZPTExPV0VEEAoSJQohR1VFU1RfR0FQX0tJTkRfVE9PX01BTllfQUREUkVTU0VTEAtiBnByb3RvMw", [file_ringwall_v1_containers, file_ringwall_v1_content, file_ringwall_v1_flow, file_ringwall_v1_inputs, file_ringwall_v1_policy, file_ringwall_v1_registry]);
+  fileDesc("ChlyaW5nd2FsbC92MS9zZXNzaW9uLnByb3RvEgtyaW5nd2FsbC52MSKbBAoCVXASDwoHc2Vzc2lvbhgBIAEoBBIjCgVoZWxsbxgCIAEoCzISLnJpbmd3YWxsLnYxLkhlbGxvSAASJQoDYWNrGAMgASgLMhYucmluZ3dhbGwudjEuUG9saWN5QWNrSAASMQoJaW52ZW50b3J5GAQgASgLMhwucmluZ3dhbGwudjEuSW52ZW50b3J5UmVwb3J0SAASKwoJaGVhcnRiZWF0GAUgASgLMhYucmluZ3dhbGwudjEuSGVhcnRiZWF0SAASKQoIY291bnRlcnMYBiABKAsyFS5yaW5nd2FsbC52MS5Db3VudGVyc0gAEikKCGZhcmV3ZWxsGAcgASgLMhUucmluZ3dhbGwudjEuRmFyZXdlbGxIABImCgVmbG93cxgIIAEoCzIVLnJpbmd3YWxsLnYxLkZsb3dQYWdlSAASKwoJb2JqZWN0aW9uGAkgASgLMhYucmluZ3dhbGwudjEuT2JqZWN0aW9uSAASKwoKZ3Vlc3RzX2FjaxgKIAEoCzIVLnJpbmd3YWxsLnYxLkd1ZXN0QWNrSAASNwoLZ3Vlc3RfZmxvd3MYDCABKAsyIC5yaW5nd2FsbC52MS5HdWVzdEZsb3dXYXRlcm1hcmtzSAASMAoMZ3Vlc3RfY2xhaW1zGA0gASgLMhgucmluZ3dhbGwudjEuR3Vlc3RDbGFpbXNIABINCgVndWVzdBgLIAEoCUIGCgRib2R5Ih8KCEZhcmV3ZWxsEhMKC2lzX3NodXRkb3duGAEgASgIIroFCgVIZWxsbxINCgVub25jZRgBIAEoBhIUCgxsYXN0X3Nlc3Npb24YAiABKAQSFAoMc2NoZW1hX2xldmVsGAMgASgNEhUKDWFnZW50X3ZlcnNpb24YBCABKAkSDQoFZXBvY2gYBSABKAQSFwoPYXBwbGllZF92ZXJzaW9uGAYgASgEEg4KBmRpZ2VzdBgHIAEoDBIjCgZpbnB1dHMYCCABKAsyEy5yaW5nd2FsbC52MS5JbnB1dHMSFwoPcmVmdXNlZF9kaWdlc3RzGAkgAygMEiwKBWZhY3RzGAogAygLMh0ucmluZ3dhbGwudjEuSGVsbG8uRmFjdHNFbnRyeRIvCglpbnZlbnRvcnkYCyABKAsyHC5yaW5nd2FsbC52MS5JbnZlbnRvcnlSZXBvcnQSKgoEbW9kZRgMIAEoDjIcLnJpbmd3YWxsLnYxLkVuZm9yY2VtZW50TW9kZRIXCg9yZXRyaWVzX3JlZnVzZWQYDSABKAgSFgoOcmVmdXNlZF9kZXRhaWwYDiABKAkSGQoRdW5zdG9yZWRfaW5fZm9yY2UYDyABKAgSKQoJc2VuaW9yaXR5GBAgASgLMhYucmluZ3dhbGwudjEuU2VuaW9yaXR5EhEKCWRpc3BsYWNlZBgRIAEoCBIoCgZndWVzdHMYEiABKAsyGC5yaW5nd2FsbC52MS5HdWVzdENsYWltcxI0CgtxdWFyYW50aW5lcxgTIAMoCzIfLnJpbmd3YWxsLnYxLkVuZm9yY2VkUXVhcmFudGluZRImCghwcm9ibGVtcxgUIAMoCzIULnJpbmd3YWxsLnYxLlByb2JsZW0SHgoWZm9sbG93c19wdWxzZV9pbnRlcnZhbBgVIAEoCBosCgpGYWN0c0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEiNQoSRW5mb3JjZWRRdWFyYW50aW5lEg8KB3J1bGVfaWQYASABKAkSDgoGcHJlZml4GAIgASgJIksKCVNlbmlvcml0eRIRCglkdXBsaWNhdGUYASABKAgSFQoNZmlyc3Rfc2Vzc2lvbhgCIAEoBBIUCgxsYXN0X3Nlc3Npb24YAyABKAQibQoNSWRlbnRpdHlQcm9iZRINCgVub25jZRgBIAEoBhIPCgdnYXRld2F5GAIgASgJEikKCXNlbmlvcml0eRgDIAEoCzIWLnJpbmd3YWxsLnYxLlNlbmlvcml0eRIRCglhZGRyZXNzZXMYBCADKAkiNgoJT2JqZWN0aW9uEikKBXByb2JlGAEgASgLMhoucmluZ3dhbGwudjEuSWRlbnRpdHlQcm9iZSIdCgxIZWxsb1JlZnVzZWQSDQoFbm9uY2UYASABKAYiqAEKCVBvbGljeUFjaxINCgVlcG9jaBgBIAEoBBIPCgd2ZXJzaW9uGAIgASgEEg4KBmRpZ2VzdBgDIAEoDBImCgZzdGF0dXMYBCABKA4yFi5yaW5nd2FsbC52MS5BY2tTdGF0dXMSDgoGZGV0YWlsGAUgASgJEgsKA3NlcRgGIAEoBBImCghwcm9ibGVtcxgHIAMoCzIULnJpbmd3YWxsLnYxLlByb2JsZW0iqAYKD0ludmVudG9yeVJlcG9ydBIRCglhZGRyZXNzZXMYASADKAkSEAoIc2VydmljZXMYAiADKAkSQgoLYW5ub3RhdGlvbnMYAyADKAsyLS5yaW5nd2FsbC52MS5JbnZlbnRvcnlSZXBvcnQuQW5ub3RhdGlvbnNFbnRyeRIRCglvdXRib3VuZHMYBCADKAkSQAoKYXR0cmlidXRlcxgFIAMoCzIsLnJpbmd3YWxsLnYxLkludmVudG9yeVJlcG9ydC5BdHRyaWJ1dGVzRW50cnkSEAoIZHJhaW5pbmcYBiABKAgSEAoIaW5zdGFuY2UYByABKAkSJwoFY2hlY2sYCCABKAsyGC5yaW5nd2FsbC52MS5DaGVja1Jlc3VsdBIXCgpjb25maXJtX2lkGAkgASgESACIAQESLQoJY29udGFpbmVyGAogASgLMhoucmluZ3dhbGwudjEuQ29udGFpbmVyTmFtZRIXCg9sb2NhbF9hZGRyZXNzZXMYCyADKAkSMwoPcHVibGlzaGVkX3BvcnRzGAwgAygLMhoucmluZ3dhbGwudjEuUHVibGlzaGVkUG9ydBIbChN1bmRlY2lkZWRfYWRkcmVzc2VzGA0gAygJEjkKEmRlc2NyaWJlZF9zZXJ2aWNlcxgOIAMoCzIdLnJpbmd3YWxsLnYxLkRlc2NyaWJlZFNlcnZpY2USGAoQZHJhaW5lZF9zZXJ2aWNlcxgPIAMoCRIYChBjb25maXJtX3NlcnZpY2VzGBAgAygJEiEKFHJ1bnNfd2l0aG91dF9hZGRyZXNzGBEgASgISAGIAQESHwoSYW5ub3RhdGlvbl9wcm9ibGVtGBIgASgJSAKIAQEaMgoQQW5ub3RhdGlvbnNFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBGjEKD0F0dHJpYnV0ZXNFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBQg0KC19jb25maXJtX2lkQhcKFV9ydW5zX3dpdGhvdXRfYWRkcmVzc0IVChNfYW5ub3RhdGlvbl9wcm9ibGVtIp0CCglIZWFydGJlYXQSDQoFZXBvY2gYASABKAQSDwoHdmVyc2lvbhgCIAEoBBIOCgZkaWdlc3QYAyABKAwSEAoIbGFzdF9zZXEYBCABKAQSEwoLZHJpZnRfY291bnQYBSABKAQSEAoIZmxvd3NfaWQYBiABKAQSGgoSZmxvd3NfdW50aWxfdW5peF9zGAcgASgEEi4KDG5hbWVfcHJvYmxlbRgIIAEoCzIYLnJpbmd3YWxsLnYxLk5hbWVQcm9ibGVtEiYKCHByb2JsZW1zGAkgAygLMhQucmluZ3dhbGwudjEuUHJvYmxlbRIzCg9jb250YWluZXJfbm90ZXMYCiADKAsyGi5yaW5nd2FsbC52MS5Db250YWluZXJOb3RlIkAKB1Byb2JsZW0SJgoEa2luZBgBIAEoDjIYLnJpbmd3YWxsLnYxLlByb2JsZW1LaW5kEg0KBWNhdXNlGAIgASgJIi8KC05hbWVQcm9ibGVtEg0KBWNhdXNlGAEgASgJEhEKCXdvcmtsb2FkcxgCIAMoCSL/AQoIQ291bnRlcnMSDQoFZXBvY2gYASABKAQSDwoHdmVyc2lvbhgCIAEoBBI8CgxydWxlX3BhY2tldHMYAyADKAsyJi5yaW5nd2FsbC52MS5Db3VudGVycy5SdWxlUGFja2V0c0VudHJ5EisKC3dvdWxkX2Ryb3BzGAQgAygLMhYucmluZ3dhbGwudjEuV291bGREcm9wEjQKFG91dGJvdW5kX3dvdWxkX2Ryb3BzGAUgAygLMhYucmluZ3dhbGwudjEuV291bGREcm9wGjIKEFJ1bGVQYWNrZXRzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgEOgI4ASJjCglXb3VsZERyb3ASDgoGc291cmNlGAEgASgJEicKCHByb3RvY29sGAIgASgOMhUucmluZ3dhbGwudjEuUHJvdG9jb2wSDAoEcG9ydBgDIAEoDRIPCgdwYWNrZXRzGAQgASgEIrYFCgREb3duEhMKC3dvcmtsb2FkX2lkGAEgASgJEg8KB3Nlc3Npb24YAiABKAQSCwoDc2VxGAMgASgEEg0KBWVwb2NoGAQgASgEEhQKDGhlYWRfdmVyc2lvbhgFIAEoBBIOCgZkaWdlc3QYBiABKAwSIwoGaW5wdXRzGAcgASgLMhMucmluZ3dhbGwudjEuSW5wdXRzEioKCWhlbGxvX2FjaxgIIAEoCzIVLnJpbmd3YWxsLnYxLkhlbGxvQWNrSAASLwoIc25hcHNob3QYCSABKAsyGy5yaW5nd2FsbC52MS5Xb3JrbG9hZFBvbGljeUgAEikKBWRlbHRhGAogASgLMhgucmluZ3dhbGwudjEuUG9saWN5RGVsdGFIABIrCgVjaHVuaxgLIAEoCzIaLnJpbmd3YWxsLnYxLlNuYXBzaG90Q2h1bmtIABIrCglkaXJlY3RpdmUYDCABKAsyFi5yaW5nd2FsbC52MS5EaXJlY3RpdmVIABIjCgVwdWxzZRgNIAEoCzISLnJpbmd3YWxsLnYxLlB1bHNlSAASMAoMZmxvd3Nfc3RvcmVkGA4gASgLMhgucmluZ3dhbGwudjEuRmxvd3NTdG9yZWRIABI0Cg5pZGVudGl0eV9wcm9iZRgQIAEoCzIaLnJpbmd3YWxsLnYxLklkZW50aXR5UHJvYmVIABIyCg1oZWxsb19yZWZ1c2VkGBEgASgLMhkucmluZ3dhbGwudjEuSGVsbG9SZWZ1c2VkSAASKAoGZ3Vlc3RzGBIgASgLMhYucmluZ3dhbGwudjEuR3Vlc3RQdXNoSAASMQoLZ3Vlc3RfY2h1bmsYEyABKAsyGi5yaW5nd2FsbC52MS5TbmFwc2hvdENodW5rSAASGQoRcm9sbGJhY2tfYWZ0ZXJfbXMYDyABKARCBgoEYm9keSKDAQoISGVsbG9BY2sSDQoFbm9uY2UYASABKAYSDwoHZ2F0ZXdheRgCIAEoCRIdChVoZWFydGJlYXRfaW50ZXJ2YWxfbXMYAyABKA0SDQoFc3RhdGUYBCABKAkSDgoGZGV0YWlsGAUgASgJEhkKEXB1bHNlX2ludGVydmFsX21zGAYgASgNIlcKDVNuYXBzaG90Q2h1bmsSCgoCaWQYASABKAQSDQoFaW5kZXgYAiABKA0SDQoFY291bnQYAyABKA0SDgoGc2hhMjU2GAQgASgMEgwKBGRhdGEYBSABKAwiWwoJRGlyZWN0aXZlEigKBGtpbmQYASABKA4yGi5yaW5nd2FsbC52MS5EaXJlY3RpdmVLaW5kEg4KBnJlYXNvbhgCIAEoCRIUCgxnYXRld2F5X2dvbmUYAyABKAgi5AEKBVB1bHNlEhAKCGxhc3Rfc2VxGAEgASgEEhUKDWFja2VkX3ZlcnNpb24YAiABKAQSFAoMY29uZmlybWVkX2lkGAMgASgEEhwKD2ZvbGxvd3NfY2x1c3RlchgEIAEoCEgAiAEBEh8KEmVuZHNfY2x1c3Rlcl9sZWFzZRgFIAEoCEgBiAEBEjIKDmZsZWV0X25ldHdvcmtzGCggASgLMhoucmluZ3dhbGwudjEuRmxlZXROZXR3b3Jrc0ISChBfZm9sbG93c19jbHVzdGVyQhUKE19lbmRzX2NsdXN0ZXJfbGVhc2UiVwoMU2Vzc2lvblRha2VuEhAKCHdvcmtsb2FkGAEgASgJEg8KB3Nlc3Npb24YAiABKAQSDwoHZ2F0ZXdheRgDIAEoCUoECAQQBVINc3RhdHVzX2Zvcm1hdCK8AQoLR3Vlc3RDbGFpbXMSJwoGY2xhaW1zGAEgAygLMhcucmluZ3dhbGwudjEuR3Vlc3RDbGFpbRINCgV0b3RhbBgCIAEoDRIeChF0YWtlc19ub2RlX3JvdXRlcxgEIAEoCEgAiAEBEhUKDXRha2VzX29iamVjdHMYBiABKAhCFAoSX3Rha2VzX25vZGVfcm91dGVzSgQIAxAESgQIBRAGUgt0YWtlc19zdGVwc1IPdGFrZXNfd2lkZV9zZXRzIlMKCkd1ZXN0Q2xhaW0SEAoId29ya2xvYWQYASABKAkSIQoFY2xhaW0YAiABKAsyEi5yaW5nd2FsbC52MS5IZWxsbxIQCghpbnN0YW5jZRgDIAEoCSKOBAoJR3Vlc3RQdXNoEiQKBHNldHMYAiADKAsyFi5yaW5nd2FsbC52MS5TZXRDaGFuZ2USJQoFaGVhZHMYAyADKAsyFi5yaW5nd2FsbC52MS5HdWVzdEhlYWQSIwoGaW5wdXRzGAQgAygLMhMucmluZ3dhbGwudjEuSW5wdXRzEgwKBGdvbmUYBSADKAkSLAoIbmV0d29ya3MYBiABKAsyGi5yaW5nd2FsbC52MS5HdWVzdE5ldHdvcmtzEhUKDWNsb3NlX2ZvcmVpZ24YByADKAkSFAoMb3Blbl9mb3JlaWduGAggAygJEjgKD2ZsZWV0X2FkZHJlc3NlcxgLIAEoCzIfLnJpbmd3YWxsLnYxLkZsZWV0QWRkcmVzc0NoYW5nZRIMCgRiYXNlGA0gASgNEiUKBXJ1bGVzGA4gAygLMhYucmluZ3dhbGwudjEuTmFtZWRSdWxlEiYKBmJvZGllcxgPIAMoCzIWLnJpbmd3YWxsLnYxLk5hbWVkQm9keRIPCgdkcm9wcGVkGBAgAygJEisKCGFkdmFuY2VzGBEgAygLMhkucmluZ3dhbGwudjEuR3Vlc3RBZHZhbmNlEg4KBmRpZ2VzdBgSIAEoDEoECAEQAkoECAkQCkoECAoQC0oECAwQDVIJbWFuaWZlc3RzUgVzdGVwc1IMc3RlcHNfZGlnZXN0Ugl3aWRlX3NldHMitwEKCU5hbWVkUnVsZRIMCgRuYW1lGAEgASgJEiwKB2luYm91bmQYAiABKAsyGS5yaW5nd2FsbC52MS5SZXNvbHZlZFJ1bGVIABIrCgdvcmRlcmVkGAMgASgLMhgucmluZ3dhbGwudjEuT3JkZXJlZFJ1bGVIABIrCgVyb3V0ZRgEIAEoCzIaLnJpbmd3YWxsLnYxLk91dGJvdW5kUm91dGVIABIMCgRzZXRzGAUgAygJQgYKBHJ1bGUiVAoJTmFtZWRCb2R5EgwKBG5hbWUYASABKAkSKgoEbW9kZRgCIAEoDjIcLnJpbmd3YWxsLnYxLkVuZm9yY2VtZW50TW9kZRINCgVydWxlcxgDIAMoCSJyChJGbGVldEFkZHJlc3NDaGFuZ2USEAoIaXNfd2hvbGUYASABKAgSDQoFYWRkZWQYAiADKAkSDwoHcmVtb3ZlZBgDIAMoCRITCgthZGRlZF9ub2RlcxgEIAMoCRIVCg1yZW1vdmVkX25vZGVzGAUgAygJIkYKDEd1ZXN0QWR2YW5jZRIOCgZndWVzdHMYASABKAwSEAoIdmVyc2lvbnMYAiABKAQSFAoMaW5wdXRzX2luZGV4GAMgASgNIh4KDUd1ZXN0TmV0d29ya3MSDQoFY2lkcnMYASADKAkidwoJU2V0Q2hhbmdlEiIKBGtpbmQYASABKA4yFC5yaW5nd2FsbC52MS5TZXRLaW5kEgwKBGZyb20YAiABKAwSCgoCdG8YAyABKAwSDQoFYWRkZWQYBCADKAkSDwoHcmVtb3ZlZBgFIAMoCRIMCgRuYW1lGAYgASgJIqYBCglHdWVzdEhlYWQSEAoId29ya2xvYWQYASABKAkSDQoFZXBvY2gYAiABKAQSDwoHdmVyc2lvbhgDIAEoBBIOCgZkaWdlc3QYBCABKAwSFAoMaW5wdXRzX2luZGV4GAUgASgNEhEKCWFkZHJlc3NlcxgGIAMoCRIQCghpbnN0YW5jZRgHIAEoCRIOCgZudW1iZXIYCCABKA0SDAoEYm9keRgJIAEoCSKkAgoIR3Vlc3RBY2sSCwoDc2VxGAEgASgEEi8KCmV4Y2VwdGlvbnMYAiADKAsyGy5yaW5nd2FsbC52MS5HdWVzdEV4Y2VwdGlvbhIPCgd1bmJvdW5kGAMgAygJEg8KB3Byb2JsZW0YBCABKAkSIwoEZ2FwcxgFIAMoCzIVLnJpbmd3YWxsLnYxLkd1ZXN0R2FwEhoKEnByb2JsZW1faXNfc3VtbWFyeRgGIAEoCBISCgpsYWNrc19iYXNlGAogASgIEh0KFXdhbnRzX2ZsZWV0X2FkZHJlc3NlcxgIIAEoCBIuCgxzb3VyY2VfZHJvcHMYCSADKAsyGC5yaW5nd2FsbC52MS5Tb3VyY2VEcm9wc0oECAcQCFIOc3RlcHNfcmVqZWN0ZWQiegoLU291cmNlRHJvcHMSEAoId29ya2xvYWQYASABKAkSKQoEa2luZBgCIAEoDjIbLnJpbmd3YWxsLnYxLlNvdXJjZURyb3BLaW5kEg8KB3BhY2tldHMYAyABKAQSDAoEbGluaxgEIAEoCRIPCgdhZGRyZXNzGAUgASgJIoYBCghHdWVzdEdhcBIQCgh3b3JrbG9hZBgBIAEoCRInCgRraW5kGAIgASgOMhkucmluZ3dhbGwudjEuR3Vlc3RHYXBLaW5kEg4KBmRldGFpbBgDIAEoCRIRCglhZGRyZXNzZXMYBCADKAkSDAoEaG9zdBgFIAEoCRIOCgZleGVtcHQYBiADKAkiRwoOR3Vlc3RFeGNlcHRpb24SEAoId29ya2xvYWQYASABKAkSIwoDYWNrGAIgASgLMhYucmluZ3dhbGwudjEuUG9saWN5QWNrKnMKCUFja1N0YXR1cxIaChZBQ0tfU1RBVFVTX1VOU1BFQ0lGSUVEEAASFgoSQUNLX1NUQVRVU19BUFBMSUVEEAESFgoSQUNLX1NUQVRVU19SRUZVU0VEEAISGgoWQUNLX1NUQVRVU19PVVRfT0ZfU1RFUBADKoQBCg1EaXJlY3RpdmVLaW5kEh4KGkRJUkVDVElWRV9LSU5EX1VOU1BFQ0lGSUVEEAASHAoYRElSRUNUSVZFX0tJTkRfUkVDT05ORUNUEAESGgoWRElSRUNUSVZFX0tJTkRfUkVFTlJPTBACEhkKFURJUkVDVElWRV9LSU5EX1JFSk9JThADKtMECgtQcm9ibGVtS2luZBIcChhQUk9CTEVNX0tJTkRfVU5TUEVDSUZJRUQQABIgChxQUk9CTEVNX0tJTkRfQlJJREdFU19OT1RfQ1VUEAESJgoiUFJPQkxFTV9LSU5EX0NPTk5FQ1RJT05TX05PVF9FTkRFRBACEicKI1BST0JMRU1fS0lORF9BRERSRVNTRVNfTk9UX1JFUE9SVEVEEAMSIgoeUFJPQkxFTV9LSU5EX05BTUVTX05PVF9MRUFSTkVEEAQSIgoeUFJPQkxFTV9LSU5EX1NPQ0tFVFNfTk9UX01PVkVEEAUSIgoeUFJPQkxFTV9LSU5EX0dVRVNUU19OT1RfUk9VVEVEEAYSGwoXUFJPQkxFTV9LSU5EX05PVF9ST1VURUQQBxIoCiRQUk9CTEVNX0tJTkRfQ09OVEFJTkVSU19OT1RfRk9MTE9XRUQQCBIjCh9QUk9CTEVNX0tJTkRfQ09OVEFJTkVSU19XQUlUSU5HEAkSJgoiUFJPQkxFTV9LSU5EX0NPTk5FQ1RJT05TX05PVF9SRVNFVBAKEiMKH1BST0JMRU1fS0lORF9SVUxFU19OT1RfVkVSSUZJRUQQCxInCiNQUk9CTEVNX0tJTkRfRVhFTVBUSU9OU19OT1RfVVBEQVRFRBAMEhwKGFBST0JMRU1fS0lORF9OT1RfR1VBUkRFRBANEiMKH1BST0JMRU1fS0lORF9HVUVTVFNfTk9UX0dVQVJERUQQDhIiCh5QUk9CTEVNX0tJTkRfUE9EU19PUEVOX0FUX0JPT1QQDypPCgdTZXRLaW5kEhgKFFNFVF9LSU5EX1VOU1BFQ0lGSUVEEAASEgoOU0VUX0tJTkRfUEVFUlMQARIWChJTRVRfS0lORF9FTkRQT0lOVFMQAirTAgoOU291cmNlRHJvcEtpbmQSIAocU09VUkNFX0RST1BfS0lORF9VTlNQRUNJRklFRBAAEiMKH1NPVVJDRV9EUk9QX0tJTkRfRk9SR0VEX0FERFJFU1MQARIfChtTT1VSQ0VfRFJPUF9LSU5EX0ZPUkdFRF9NQUMQAhIlCiFTT1VSQ0VfRFJPUF9LSU5EX0ZPUkdFRF9ORUlHSEJPVVIQAxIdChlTT1VSQ0VfRFJPUF9LSU5EX1ZMQU5fVEFHEAQSKQolU09VUkNFX0RST1BfS0lORF9ST1VURVJfQURWRVJUSVNFTUVOVBAFEhsKF1NPVVJDRV9EUk9QX0tJTkRfVFVOTkVMEAYSJQohU09VUkNFX0RST1BfS0lORF9VTlJPVVRFRF9BRERSRVNTEAcSJAogU09VUkNFX0RST1BfS0lORF9VTkVYUEVDVEVEX0xJTksQCCqZAwoMR3Vlc3RHYXBLaW5kEh4KGkdVRVNUX0dBUF9LSU5EX1VOU1BFQ0lGSUVEEAASGwoXR1VFU1RfR0FQX0tJTkRfVU5MSVNURUQQARIjCh9HVUVTVF9HQVBfS0lORF9MSVNURURfRUxTRVdIRVJFEAISGQoVR1VFU1RfR0FQX0tJTkRfQllQQVNTEAMSIAocR1VFU1RfR0FQX0tJTkRfQlJJREdFX0JZUEFTUxAEEh8KG0dVRVNUX0dBUF9LSU5EX1VOS05PV05fTElOSxAFEh4KGkdVRVNUX0dBUF9LSU5EX01BU1FVRVJBREVEEAYSIgoeR1VFU1RfR0FQX0tJTkRfT1RIRVJfQUREUkVTU0VTEAcSGgoWR1VFU1RfR0FQX0tJTkRfUFJPWElFRBAIEiEKHUdVRVNUX0dBUF9LSU5EX1NIQVJFRF9BRERSRVNTEAkSHwobR1VFU1RfR0FQX0tJTkRfTk9UX0ZPTExPV0VEEAoSJQohR1VFU1RfR0FQX0tJTkRfVE9PX01BTllfQUREUkVTU0VTEAtiBnByb3RvMw", [file_ringwall_v1_containers, file_ringwall_v1_flow, file_ringwall_v1_inputs, file_ringwall_v1_policy, file_ringwall_v1_registry]);
 
 /**
  * A message from an agent to a gateway. The workload is identified by the NATS subject, never by
@@ -1351,13 +1349,6 @@ export type GuestClaims = Message<"ringwall.v1.GuestClaims"> & {
   total: number;
 
   /**
-   * In a Hello: true if the agent understands GuestPush.steps.
-   *
-   * @generated from field: bool takes_steps = 3;
-   */
-  takesSteps: boolean;
-
-  /**
    * In a Hello: true if the agent gives its pods the routes that their policies name, from the node's
    * policy. Otherwise each pod's policy has them whole.
    *
@@ -1366,12 +1357,11 @@ export type GuestClaims = Message<"ringwall.v1.GuestClaims"> & {
   takesNodeRoutes?: boolean | undefined;
 
   /**
-   * In a Hello: true if the agent understands GuestPush.wide_sets. Otherwise each guest's policy has
-   * all its peers.
+   * In a Hello: true if the agent understands the named objects of a GuestPush. Any other gets no push.
    *
-   * @generated from field: optional bool takes_wide_sets = 5;
+   * @generated from field: bool takes_objects = 6;
    */
-  takesWideSets?: boolean | undefined;
+  takesObjects: boolean;
 };
 
 /**
@@ -1419,34 +1409,31 @@ export const GuestClaimSchema: GenMessage<GuestClaim> = /*@__PURE__*/
 
 /**
  * Changes to the policies of a host's guests. The agent installs them together and answers with one
- * GuestAck. An object is sent only if none of the guests that the agent holds refers to it.
+ * GuestAck.
+ *
+ * Policies travel as named objects: sets, rules and bodies. An object keeps its name while its content
+ * changes, and a push has only the differences to the objects of the pushes before it. A guest takes the
+ * content of its body when a head or an advance lists it, and keeps that policy until the next one does.
  *
  * @generated from message ringwall.v1.GuestPush
  */
 export type GuestPush = Message<"ringwall.v1.GuestPush"> & {
   /**
-   * Bodies that the agent lacks. It computes their digests itself.
-   *
-   * @generated from field: repeated ringwall.v1.BodyManifest manifests = 1;
-   */
-  manifests: BodyManifest[];
-
-  /**
-   * Sets that the agent lacks.
+   * Sets that are new or have other members. All start from what the agent held before the push.
    *
    * @generated from field: repeated ringwall.v1.SetChange sets = 2;
    */
   sets: SetChange[];
 
   /**
-   * Guests that are new or have changed.
+   * Guests that are new, or have another body, epoch, instance or addresses.
    *
    * @generated from field: repeated ringwall.v1.GuestHead heads = 3;
    */
   heads: GuestHead[];
 
   /**
-   * The distinct inputs of `heads` and `steps`.
+   * The distinct inputs of `heads` and `advances`.
    *
    * @generated from field: repeated ringwall.v1.Inputs inputs = 4;
    */
@@ -1481,23 +1468,6 @@ export type GuestPush = Message<"ringwall.v1.GuestPush"> & {
   openForeign: string[];
 
   /**
-   * Further heads, which the agent derives from those that it holds. Sent only with
-   * GuestClaims.takes_steps.
-   *
-   * @generated from field: repeated ringwall.v1.GuestStep steps = 9;
-   */
-  steps: GuestStep[];
-
-  /**
-   * SHA-256 of the heads that result from `steps`, ordered by step and then by number. Each is one
-   * line: workload, epoch, version, hex digest, instance and comma-separated addresses, separated by
-   * spaces.
-   *
-   * @generated from field: bytes steps_digest = 10;
-   */
-  stepsDigest: Uint8Array;
-
-  /**
    * Sent only after GuestAck.wants_fleet_addresses: first whole, and then when the addresses change.
    *
    * @generated from field: ringwall.v1.FleetAddressChange fleet_addresses = 11;
@@ -1505,12 +1475,49 @@ export type GuestPush = Message<"ringwall.v1.GuestPush"> & {
   fleetAddresses?: FleetAddressChange | undefined;
 
   /**
-   * Every wide set that the bodies of `heads` and `steps` name. A guest whose wide sets have changed
-   * is sent its version again, with newer inputs.
+   * The number of pushes that this one builds on. With 0, the agent first forgets all objects and the
+   * numbers of all guests, but no guest's policy.
    *
-   * @generated from field: repeated ringwall.v1.WideSet wide_sets = 12;
+   * @generated from field: uint32 base = 13;
    */
-  wideSets: WideSet[];
+  base: number;
+
+  /**
+   * Rules that are new or are replaced.
+   *
+   * @generated from field: repeated ringwall.v1.NamedRule rules = 14;
+   */
+  rules: NamedRule[];
+
+  /**
+   * Bodies that are new or are replaced.
+   *
+   * @generated from field: repeated ringwall.v1.NamedBody bodies = 15;
+   */
+  bodies: NamedBody[];
+
+  /**
+   * The names of the objects to forget. No two objects have the same name.
+   *
+   * @generated from field: repeated string dropped = 16;
+   */
+  dropped: string[];
+
+  /**
+   * Guests that get a new version of the body that they have.
+   *
+   * @generated from field: repeated ringwall.v1.GuestAdvance advances = 17;
+   */
+  advances: GuestAdvance[];
+
+  /**
+   * Vouches for the advances, whose bodies have no digest. It is the SHA-256 of an encoded GuestPush that
+   * has only this push's heads, rules, bodies, dropped names and advances, the `name` and `to` of its
+   * sets, and the digest of the push that it builds on.
+   *
+   * @generated from field: bytes digest = 18;
+   */
+  digest: Uint8Array;
 };
 
 /**
@@ -1521,39 +1528,98 @@ export const GuestPushSchema: GenMessage<GuestPush> = /*@__PURE__*/
   messageDesc(file_ringwall_v1_session, 23);
 
 /**
- * The peers that a name stands for, in the heads of one push that have the same inputs.
+ * A rule or a route that any number of bodies share.
  *
- * @generated from message ringwall.v1.WideSet
+ * @generated from message ringwall.v1.NamedRule
  */
-export type WideSet = Message<"ringwall.v1.WideSet"> & {
+export type NamedRule = Message<"ringwall.v1.NamedRule"> & {
   /**
-   * Index into GuestPush.inputs.
+   * The object's name.
    *
-   * @generated from field: uint32 inputs_index = 1;
-   */
-  inputsIndex: number;
-
-  /**
-   * "set:<hex>".
-   *
-   * @generated from field: string name = 2;
+   * @generated from field: string name = 1;
    */
   name: string;
 
   /**
-   * Digest of a PeerSet that the agent holds, or that is in GuestPush.sets, 32 bytes.
+   * Exactly one is set. It has no peers and no endpoints.
    *
-   * @generated from field: bytes peers = 3;
+   * @generated from oneof ringwall.v1.NamedRule.rule
    */
-  peers: Uint8Array;
+  rule: {
+    /**
+     * An entry of WorkloadPolicy.inbound_rules.
+     *
+     * @generated from field: ringwall.v1.ResolvedRule inbound = 2;
+     */
+    value: ResolvedRule;
+    case: "inbound";
+  } | {
+    /**
+     * An entry of WorkloadPolicy.ordered_rules.
+     *
+     * @generated from field: ringwall.v1.OrderedRule ordered = 3;
+     */
+    value: OrderedRule;
+    case: "ordered";
+  } | {
+    /**
+     * An entry of WorkloadPolicy.outbound_routes.
+     *
+     * @generated from field: ringwall.v1.OutboundRoute route = 4;
+     */
+    value: OutboundRoute;
+    case: "route";
+  } | { case: undefined; value?: undefined };
+
+  /**
+   * The name of the rule's set of peers, or of each split's set of endpoints.
+   *
+   * @generated from field: repeated string sets = 5;
+   */
+  sets: string[];
 };
 
 /**
- * Describes the message ringwall.v1.WideSet.
- * Use `create(WideSetSchema)` to create a new message.
+ * Describes the message ringwall.v1.NamedRule.
+ * Use `create(NamedRuleSchema)` to create a new message.
  */
-export const WideSetSchema: GenMessage<WideSet> = /*@__PURE__*/
+export const NamedRuleSchema: GenMessage<NamedRule> = /*@__PURE__*/
   messageDesc(file_ringwall_v1_session, 24);
+
+/**
+ * A policy body that any number of guests share.
+ *
+ * @generated from message ringwall.v1.NamedBody
+ */
+export type NamedBody = Message<"ringwall.v1.NamedBody"> & {
+  /**
+   * The object's name.
+   *
+   * @generated from field: string name = 1;
+   */
+  name: string;
+
+  /**
+   * Enforcement mode.
+   *
+   * @generated from field: ringwall.v1.EnforcementMode mode = 2;
+   */
+  mode: EnforcementMode;
+
+  /**
+   * The names of its rules and routes.
+   *
+   * @generated from field: repeated string rules = 3;
+   */
+  rules: string[];
+};
+
+/**
+ * Describes the message ringwall.v1.NamedBody.
+ * Use `create(NamedBodySchema)` to create a new message.
+ */
+export const NamedBodySchema: GenMessage<NamedBody> = /*@__PURE__*/
+  messageDesc(file_ringwall_v1_session, 25);
 
 /**
  * Changes the addresses that a host knows other workloads to have. An entry is an address or a CIDR.
@@ -1602,15 +1668,14 @@ export type FleetAddressChange = Message<"ringwall.v1.FleetAddressChange"> & {
  * Use `create(FleetAddressChangeSchema)` to create a new message.
  */
 export const FleetAddressChangeSchema: GenMessage<FleetAddressChange> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_session, 25);
+  messageDesc(file_ringwall_v1_session, 26);
 
 /**
- * A change to guests whose bodies differ only in their sets. Each keeps its epoch, instance and
- * addresses.
+ * A new version of some guests. Each keeps the name of its body, its epoch, instance and addresses.
  *
- * @generated from message ringwall.v1.GuestStep
+ * @generated from message ringwall.v1.GuestAdvance
  */
-export type GuestStep = Message<"ringwall.v1.GuestStep"> & {
+export type GuestAdvance = Message<"ringwall.v1.GuestAdvance"> & {
   /**
    * A bitmap of GuestHead.number: number n is the bit with value 2^(n % 8) in byte n / 8.
    *
@@ -1619,60 +1684,26 @@ export type GuestStep = Message<"ringwall.v1.GuestStep"> & {
   guests: Uint8Array;
 
   /**
-   * Applied at the same time to every rule and split of each guest's body.
+   * Added to the version that was last sent for each guest. 0 if only peers that many guests allow have
+   * changed, which the inputs then show with `wide_sets`.
    *
-   * @generated from field: repeated ringwall.v1.SetSwap swaps = 2;
+   * @generated from field: uint64 versions = 2;
    */
-  swaps: SetSwap[];
-
-  /**
-   * Added to each guest's version. 0 if only its wide sets change.
-   *
-   * @generated from field: uint64 advance = 3;
-   */
-  advance: bigint;
+  versions: bigint;
 
   /**
    * Index into GuestPush.inputs.
    *
-   * @generated from field: uint32 inputs_index = 4;
+   * @generated from field: uint32 inputs_index = 3;
    */
   inputsIndex: number;
 };
 
 /**
- * Describes the message ringwall.v1.GuestStep.
- * Use `create(GuestStepSchema)` to create a new message.
+ * Describes the message ringwall.v1.GuestAdvance.
+ * Use `create(GuestAdvanceSchema)` to create a new message.
  */
-export const GuestStepSchema: GenMessage<GuestStep> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_session, 26);
-
-/**
- * Replaces one set of a body with another.
- *
- * @generated from message ringwall.v1.SetSwap
- */
-export type SetSwap = Message<"ringwall.v1.SetSwap"> & {
-  /**
-   * Digest of the set to replace, 32 bytes.
-   *
-   * @generated from field: bytes from = 1;
-   */
-  from: Uint8Array;
-
-  /**
-   * Digest of a set that the agent holds, or that is in GuestPush.sets, 32 bytes.
-   *
-   * @generated from field: bytes to = 2;
-   */
-  to: Uint8Array;
-};
-
-/**
- * Describes the message ringwall.v1.SetSwap.
- * Use `create(SetSwapSchema)` to create a new message.
- */
-export const SetSwapSchema: GenMessage<SetSwap> = /*@__PURE__*/
+export const GuestAdvanceSchema: GenMessage<GuestAdvance> = /*@__PURE__*/
   messageDesc(file_ringwall_v1_session, 27);
 
 /**
@@ -1697,7 +1728,8 @@ export const GuestNetworksSchema: GenMessage<GuestNetworks> = /*@__PURE__*/
   messageDesc(file_ringwall_v1_session, 28);
 
 /**
- * A set, either whole or as a change to a set that the agent holds.
+ * A named set, either whole or as a change to a set that the agent holds: under any name, or in the
+ * policy of any guest.
  *
  * @generated from message ringwall.v1.SetChange
  */
@@ -1736,6 +1768,13 @@ export type SetChange = Message<"ringwall.v1.SetChange"> & {
    * @generated from field: repeated string removed = 5;
    */
   removed: string[];
+
+  /**
+   * The object's name.
+   *
+   * @generated from field: string name = 6;
+   */
+  name: string;
 };
 
 /**
@@ -1773,7 +1812,7 @@ export type GuestHead = Message<"ringwall.v1.GuestHead"> & {
   version: bigint;
 
   /**
-   * Digest of the body, 32 bytes.
+   * Digest of the body with all its peers, 32 bytes.
    *
    * @generated from field: bytes digest = 4;
    */
@@ -1801,11 +1840,18 @@ export type GuestHead = Message<"ringwall.v1.GuestHead"> & {
   instance: string;
 
   /**
-   * Names the guest in this session's steps, until another head has the number. 0 if none.
+   * Stands for the guest in advances, until another head has the number.
    *
    * @generated from field: uint32 number = 8;
    */
   number: number;
+
+  /**
+   * The name of its body.
+   *
+   * @generated from field: string body = 9;
+   */
+  body: string;
 };
 
 /**
@@ -1864,11 +1910,11 @@ export type GuestAck = Message<"ringwall.v1.GuestAck"> & {
   problemIsSummary: boolean;
 
   /**
-   * True if the push's steps did not lead to its steps_digest. All their guests are out of step.
+   * True if the agent lacks what the push builds on. All its guests are then out of step.
    *
-   * @generated from field: bool steps_rejected = 7;
+   * @generated from field: bool lacks_base = 10;
    */
-  stepsRejected: boolean;
+  lacksBase: boolean;
 
   /**
    * True if the host has a bridge or a tunnel, whose source checks need GuestPush.fleet_addresses.

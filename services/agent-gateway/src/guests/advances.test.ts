@@ -1,12 +1,11 @@
 import { create, toBinary } from "@bufbuild/protobuf";
-import { bodyDigest, canonical, steppedGuests } from "@ringwall/rendered";
+import { canonical } from "@ringwall/rendered";
 import {
   AckStatus,
   AgentState,
   DownSchema,
   EnforcementMode,
   type GuestPush,
-  type GuestStep,
   Protocol,
   RuleAction,
   RuleDirection,
@@ -16,7 +15,7 @@ import {
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { claim } from "../testing/bench.ts";
-import { GuestScene, HOST } from "../testing/guest-scene.ts";
+import { GuestScene, HOST, type ScenePush } from "../testing/guest-scene.ts";
 import { SceneAgent } from "../testing/scene-agent.ts";
 import { recordWork } from "../testing/work-log.ts";
 
@@ -64,8 +63,8 @@ function change(scene: GuestScene, body: ReturnType<typeof policy>, guests: stri
   scene.render(body, guests);
 }
 
-function stepped({ steps }: GuestPush): number[] {
-  return steps.flatMap(steppedGuests);
+function advanced({ guests }: ScenePush): string[] {
+  return guests.flatMap(({ workload, digest }) => (digest === undefined ? workload : []));
 }
 
 describe.each([100, 400])("on a host with %i guests", (size) => {
@@ -79,7 +78,7 @@ describe.each([100, 400])("on a host with %i guests", (size) => {
     change(scene, policy(11), ids(size).slice(1));
     await agent.exchange();
     expect(scene.push()).toMatchObject({ gone: ["pod-0"], heads: [{ workload: "pod-1" }] });
-    expect(stepped(scene.push())).toHaveLength(size - 2);
+    expect(advanced(scene.push())).toHaveLength(size - 2);
     expect(toBinary(DownSchema, scene.bench.last(HOST, "guests")).length).toBeLessThan(1000);
     expect(agent.guests.get("pod-7")).toMatchObject({ version: 2n, body: { policy: policy(11) } });
     expect(scene.bench.state("pod-7")).toBe(AgentState.SYNCED);
@@ -101,24 +100,62 @@ describe.each([100, 400])("on a host with %i guests", (size) => {
   );
 });
 
-describe("a step", () => {
-  it.each<[string, Partial<GuestStep>]>([
-    ["another version", { advance: 2n }],
-    ["another body", { swaps: [] }],
-    ["too few guests", { guests: Uint8Array.of(0b10) }],
-    ["an unknown guest", { guests: Uint8Array.of(0b1110) }],
-  ])("that leads to %s is rejected, and its guests are sent whole", async (_name, damage) => {
+it("sends a new port of a rule that 50 bodies have as that one rule", async () => {
+  const scene = sceneWith(100);
+  const shared = (port: number) => policy(10, 1, 1, port).inboundRules;
+  const render = (port: number) => {
+    for (let at = 0; at < 50; at += 1) {
+      const body = canonical({ ...policy(10, at + 1), inboundRules: shared(port) });
+      scene.render(body, [`pod-${at}`, `pod-${at + 50}`], scene.revision, { more: at < 49 });
+    }
+  };
+  render(80);
+  const agent = await SceneAgent.connect(scene);
+  scene.register("peer");
+  render(81);
+  await agent.exchange();
+  expect(scene.push()).toMatchObject({ sets: [], bodies: [], heads: [], rules: [{}] });
+  expect(advanced(scene.push())).toHaveLength(100);
+  expect(agent.guests.get("pod-57")?.body.policy.inboundRules).toEqual(shared(81));
+});
+
+it("sends no policy to an agent that lacks named objects, and shows why", () => {
+  const scene = sceneWith(2);
+  const claims = [{ workload: "pod-0", instance: "uid-0", claim: claim(policy(10), 1) }];
+  scene.hello({ takesObjects: false, claims }, HOST, { schemaLevel: 2 });
+  scene.settle();
+  scene.deregister("pod-0");
+  expect(scene.pushedGuests()).toEqual([]);
+  expect(scene.push().gone).toEqual(["pod-0"]);
+  expect(scene.bench.status("pod-1")).toMatchObject({
+    state: AgentState.DEGRADED,
+    cause: "it gets no updates until you upgrade the agent of node-1",
+  });
+});
+
+describe("an advance", () => {
+  const advance = (damage: object) => (push: GuestPush) =>
+    Object.assign(push.advances[0] ?? {}, damage);
+
+  it.each<[string, (push: GuestPush) => unknown]>([
+    ["another version", advance({ versions: 2n })],
+    ["too few guests", advance({ guests: Uint8Array.of(0b10) })],
+    ["an unknown guest", advance({ guests: Uint8Array.of(0b111) })],
+    ["a missing set", (push) => push.sets.pop()],
+    ["an altered set", (push) => push.sets[0]?.added.push("10.6.6.6/32")],
+    ["a missing push before it", (push) => Object.assign(push, { base: push.base + 1 })],
+  ])("with %s is rejected, and its guests are sent whole", async (_name, damage) => {
     const scene = sceneWith(2);
     const agent = await SceneAgent.connect(scene);
     agent.tamper = (push) => {
       expect(agent.guests.get("pod-0")?.version).toBe(1n);
-      push.steps = push.steps.map((step) => ({ ...step, ...damage }));
+      if (push.advances.length > 0) damage(push);
     };
     change(scene, policy(11), ids(2));
     await agent.exchange();
     expect(scene.pushes().map(({ heads }) => heads.length)).toEqual([2, 0, 2]);
     for (const id of ids(2)) {
-      expect(agent.guests.get(id)).toMatchObject({ version: 2n, digest: bodyDigest(policy(11)) });
+      expect(agent.guests.get(id)).toMatchObject({ version: 2n, body: { policy: policy(11) } });
       expect(scene.bench.state(id)).toBe(AgentState.SYNCED);
     }
   });
@@ -126,16 +163,15 @@ describe("a step", () => {
   it("leaves out held and parked guests, although they use the same set", () => {
     const scene = sceneWith(4);
     const claims = [{ workload: "pod-0", instance: "uid-0", claim: claim(policy(10), 2 ** 21) }];
-    scene.hello({ takesSteps: true, claims }, HOST, { schemaLevel: 2 });
-    const numbers = new Map(scene.push().heads.map((head) => [head.number, head.workload]));
+    scene.hello({ claims }, HOST, { schemaLevel: 2 });
     scene.settle();
     change(scene, policy(11), ["pod-1"]);
     const refusal = { exceptions: [{ workload: "pod-1", ack: { status: AckStatus.REFUSED } }] };
     scene.ack(refusal);
-    expect(scene.push()).toMatchObject({ steps: [], heads: [{ workload: "pod-1" }] });
+    expect(scene.push()).toMatchObject({ guests: [{ workload: "pod-1" }] });
     scene.ack(refusal);
     change(scene, policy(11), ids(4));
-    expect(stepped(scene.push()).map((each) => numbers.get(each))).toEqual(["pod-2", "pod-3"]);
+    expect(scene.push().guests.map(({ workload }) => workload)).toEqual(["pod-2", "pod-3"]);
     scene.ack();
     const { HELD, DEGRADED, SYNCED } = AgentState;
     expect(ids(4).map((id) => scene.bench.state(id))).toEqual([HELD, DEGRADED, SYNCED, SYNCED]);
@@ -150,8 +186,8 @@ describe("a step", () => {
       change(scene, policy(peers), ["next"]);
       await agent.exchange();
     }
-    expect(stepped(scene.push())).toEqual([1]);
-    expect(agent.guests.get("next")?.digest).toBe(bodyDigest(policy(11)));
+    expect(scene.push().advances.map(({ guests }) => [...guests])).toEqual([[1]]);
+    expect(agent.guests.get("next")?.body.policy).toEqual(policy(11));
   });
 });
 
@@ -168,38 +204,35 @@ describe("any series of changes", () => {
   );
   type Event = typeof event extends fc.Arbitrary<infer Value> ? Value : never;
 
-  async function play(events: readonly Event[], withoutSteps: boolean) {
-    const scene = sceneWith(10, policy(2));
-    const agent = await SceneAgent.connect(scene, { withoutSteps });
-    const states: SceneAgent["guests"][] = [];
-    for (const next of [...events, "exchange" as const]) {
-      if (next === "exchange") {
-        await agent.exchange();
-        states.push(agent.guests);
-      } else if ("body" in next) {
-        change(scene, policy(...next.body), next.guests);
-      } else if ("admit" in next) {
-        const addresses = `10.245.${next.network}.${next.admit.at(-1)}`;
-        scene.admit(next.admit, { instance: next.instance, addresses });
-      } else {
-        scene.deregister(next.deregister);
+  it("leaves each synced guest with its last body, and never puts the agent out of step", async () => {
+    let advances = 0;
+    const play = async (events: readonly Event[]) => {
+      const scene = sceneWith(10, policy(2));
+      const agent = await SceneAgent.connect(scene);
+      const rendered = new Map(ids(10).map((id) => [id, policy(2)]));
+      for (const next of [...events, "exchange" as const]) {
+        if (next === "exchange") {
+          await agent.exchange();
+          for (const [id, body] of rendered) {
+            if (scene.bench.state(id) === AgentState.SYNCED)
+              expect(agent.guests.get(id)?.body.policy).toEqual(body);
+          }
+        } else if ("body" in next) {
+          change(scene, policy(...next.body), next.guests);
+          for (const id of next.guests) rendered.set(id, policy(...next.body));
+        } else if ("admit" in next) {
+          const addresses = `10.245.${next.network}.${next.admit.at(-1)}`;
+          scene.admit(next.admit, { instance: next.instance, addresses });
+        } else {
+          scene.deregister(next.deregister);
+        }
       }
-    }
-    const pushes = scene.pushes();
-    const heads = pushes.map((push) => push.heads.length + stepped(push).length);
-    return { outcome: { states, heads }, steps: pushes.flatMap(({ steps }) => steps).length };
-  }
-
-  it("leaves an agent with the same guests, with steps or with a gateway that has none", async () => {
-    let steps = 0;
-    const isEquivalent = async (events: readonly Event[]) => {
-      const [short, ordinary] = [await play(events, false), await play(events, true)];
-      expect(short.outcome).toEqual(ordinary.outcome);
-      expect(ordinary.steps).toBe(0);
-      steps += short.steps;
+      const pushes = scene.pushes();
+      expect(pushes.map(({ base }) => base)).toEqual(pushes.map((_push, at) => at));
+      advances += pushes.flatMap(advanced).length;
     };
     const series = fc.array(event, { minLength: 6, maxLength: 24 });
-    await fc.assert(fc.property(series, isEquivalent), { numRuns: 50 });
-    expect(steps).toBeGreaterThan(20);
+    await fc.assert(fc.asyncProperty(series, play), { numRuns: 50 });
+    expect(advances).toBeGreaterThan(20);
   });
 });

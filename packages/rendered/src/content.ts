@@ -134,8 +134,10 @@ export function assemble(
   manifestBytes: Uint8Array,
   lookup: ContentLookup,
   version: bigint,
+  pool?: RulePool,
 ): Canonical<WorkloadPolicy> {
-  return assembleFromSets(manifestBytes, (digest, kind) => readSet(digest, kind, lookup), version);
+  const getSet = (digest: string, kind: SetKind) => readSet(digest, kind, lookup);
+  return assembleFromSets(manifestBytes, getSet, version, pool);
 }
 
 /**
@@ -146,9 +148,10 @@ export function assembleFromSets(
   manifestBytes: Uint8Array,
   getSet: (digest: string, kind: SetKind) => Canonical<string[]>,
   version: bigint,
+  pool?: RulePool,
 ): Canonical<WorkloadPolicy> {
   const manifest = decodeManifest(manifestBytes);
-  return assembleManifest(manifest, manifestDigest(manifestBytes), getSet, version);
+  return assembleManifest(manifest, manifestDigest(manifestBytes), getSet, version, pool);
 }
 
 /** Like `assembleFromSets`, for a decoded manifest. The policy must have the digest `wanted`. */

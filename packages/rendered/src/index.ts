@@ -46,7 +46,6 @@ export {
   ownRoutes,
   withNodeRoutes,
 } from "./node-routes.ts";
-export { describeSet, type SetToSend } from "./objects/diff-objects.ts";
 export { GuestDecoder, type ReceivedGuest } from "./objects/guest-decoder.ts";
 export {
   type EncodedGuests,
@@ -55,6 +54,7 @@ export {
   type GuestVersion,
 } from "./objects/guest-encoder.ts";
 export { applySetChange, type FindSet } from "./objects/object-table.ts";
+export { describeSet, type SetToSend } from "./objects/sent-objects.ts";
 export { writeResetConnections } from "./reset-connections.ts";
 export { RulePool } from "./rule-pool.ts";
 export {

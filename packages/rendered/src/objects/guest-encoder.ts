@@ -9,7 +9,7 @@ import {
 import type { Canonical } from "../brand.ts";
 import { bodyDigest } from "../digest.ts";
 import { chainDigest, NO_DIGEST } from "./chain-digest.ts";
-import { diffObjects, NO_OBJECTS, type ObjectDiff } from "./diff-objects.ts";
+import { type ObjectDiff, SentObjects } from "./sent-objects.ts";
 
 /** What a push says about a guest, apart from its body. */
 export interface GuestVersion {
@@ -34,30 +34,28 @@ export type EncodedGuests = ObjectDiff &
 
 interface Body {
   readonly name: string;
-  policy: Canonical<WorkloadPolicy>;
+  policy: WorkloadPolicy;
   guests: number;
 }
 
-interface SentGuest {
+interface SentGuest extends Omit<GuestVersion, "workload" | "inputs"> {
   readonly number: number;
   readonly body: Body;
-  readonly guest: Omit<GuestVersion, "inputs">;
 }
 
 /** Encodes the changes to a host's guests, for one `GuestDecoder` that reads all of them in order. */
 export class GuestEncoder {
   readonly #guests = new Map<string, SentGuest>();
-  readonly #bodies = new Set<Body>();
+  readonly #bodies = new Map<WorkloadPolicy, Body>();
   /** Numbers are reused, to keep bitmaps short. */
   readonly #freeNumbers: number[] = [];
-  #objects = NO_OBJECTS;
-  #names = 0;
+  readonly #objects = new SentObjects();
   #pushes = 0;
   #digest = NO_DIGEST;
 
   /** True if the receiver has been sent the set with this digest. */
   hasSet(digest: string): boolean {
-    return this.#objects.sets.has(digest);
+    return this.#objects.hasSet(digest);
   }
 
   /** `held` are policies that the receiver is known to have, so that sets can start from theirs. */
@@ -66,20 +64,20 @@ export class GuestEncoder {
     gone: readonly string[],
     held: readonly WorkloadPolicy[] = [],
   ): EncodedGuests {
-    for (const workload of gone) this.#forget(workload);
-    const bodyOf = this.#chooseBodies(changed);
+    const diff = this.#objects.update(this.#moveGuests(changed, gone), held);
     const inputs = new Map<Inputs | undefined, number>();
     for (const guest of changed) if (guest.inputs) inputs.getOrInsert(guest.inputs, inputs.size);
     const heads: GuestHead[] = [];
     const groups: (Omit<GuestAdvance, "guests"> & { readonly numbers: number[] })[] = [];
-    for (const { policy, digest, inputs: own, ...guest } of changed) {
-      const [before, body] = [this.#guests.get(guest.workload), bodyOf(policy)];
+    for (const guest of changed) {
+      const { policy, digest, inputs: own } = guest;
+      const [before, body] = [this.#guests.get(guest.workload), this.#bodyOf(policy)];
       const number = before?.number ?? this.#freeNumbers.pop() ?? this.#guests.size;
       const inputsIndex = inputs.get(own) ?? inputs.size;
-      body.guests += 1;
-      this.#guests.set(guest.workload, { number, body, guest });
-      if (digest === undefined && before?.body === body && canAdvance(before.guest, guest)) {
-        const versions = guest.version - before.guest.version;
+      const { workload, epoch, version, instance, addresses } = guest;
+      this.#guests.set(workload, { number, body, epoch, version, instance, addresses });
+      if (digest === undefined && before?.body === body && canAdvance(before, guest)) {
+        const versions = version - before.version;
         const group = groups.find(
           (each) => each.versions === versions && each.inputsIndex === inputsIndex,
         );
@@ -95,18 +93,17 @@ export class GuestEncoder {
       }
       heads.push({
         $typeName: "ringwall.v1.GuestHead",
-        workload: guest.workload,
-        epoch: guest.epoch,
-        version: guest.version,
-        instance: guest.instance,
-        addresses: [...guest.addresses],
+        workload,
+        epoch,
+        version,
+        instance,
+        addresses: [...addresses],
         digest: fromHex(digest ?? bodyDigest(policy)),
         inputsIndex,
         number,
         body: body.name,
       });
     }
-    const diff = this.#diff(held);
     const advances = groups.map(({ numbers, ...group }) => ({
       ...group,
       guests: toBitmap(numbers),
@@ -124,54 +121,57 @@ export class GuestEncoder {
     };
   }
 
-  #forget(workload: string): void {
-    const sent = this.#guests.get(workload);
-    if (sent === undefined) return;
-    sent.body.guests -= 1;
-    this.#freeNumbers.push(sent.number);
-    this.#guests.delete(workload);
-  }
-
-  /** Takes the guests out of their bodies. A body that loses all of them gets the policy of the first. */
-  #chooseBodies(changed: readonly GuestToSend[]): (policy: Canonical<WorkloadPolicy>) => Body {
+  /** Counts the guests of each body anew. Returns the bodies that are new, changed or unused, by name. */
+  #moveGuests(
+    changed: readonly GuestToSend[],
+    gone: readonly string[],
+  ): Map<string, WorkloadPolicy | undefined> {
+    const left = gone.map((workload) => this.#forget(workload));
     const former = changed.map(({ workload }) => this.#guests.get(workload)?.body);
-    for (const body of former) if (body !== undefined) body.guests -= 1;
-    const wanted = new Set(changed.map(({ policy }) => policy));
-    const byPolicy = new Map<WorkloadPolicy, Body>();
-    for (const body of this.#bodies)
-      if (body.guests > 0 || wanted.has(body.policy)) byPolicy.set(body.policy, body);
-    for (const [at, { policy }] of changed.entries()) {
-      const body = former[at];
-      if (body === undefined || byPolicy.has(policy) || byPolicy.has(body.policy)) continue;
-      body.policy = policy;
-      byPolicy.set(policy, body);
+    for (const body of [...left, ...former]) if (body !== undefined) body.guests -= 1;
+    const homeless = changed.flatMap(({ policy }, at) => {
+      const known = this.#bodies.get(policy);
+      if (known !== undefined) known.guests += 1;
+      return known === undefined ? { policy, former: former[at] } : [];
+    });
+    const changes = new Map<string, WorkloadPolicy | undefined>();
+    // A body that has lost all its guests gets the new policy of one of them.
+    for (const { policy, former: body } of homeless) {
+      if (body?.guests !== 0 || changes.has(body.name) || this.#bodies.has(policy)) continue;
+      this.#bodies.delete(body.policy);
+      this.#bodies.set(policy, Object.assign(body, { policy }));
+      changes.set(body.name, policy);
     }
-    return (policy) =>
-      byPolicy.getOrInsertComputed(policy, () => {
-        const body = { name: this.#newName(), policy, guests: 0 };
-        this.#bodies.add(body);
-        return body;
-      });
+    for (const { policy } of homeless) {
+      const body = this.#bodyOf(policy);
+      body.guests += 1;
+      changes.set(body.name, policy);
+    }
+    for (const body of [...left, ...former]) {
+      if (body?.guests !== 0) continue;
+      this.#bodies.delete(body.policy);
+      changes.set(body.name, undefined);
+    }
+    return changes;
   }
 
-  #diff(held: readonly WorkloadPolicy[]): ObjectDiff {
-    const bodies = new Map<string, WorkloadPolicy>();
-    for (const body of this.#bodies) {
-      if (body.guests > 0) bodies.set(body.name, body.policy);
-      else this.#bodies.delete(body);
-    }
-    const newName = () => this.#newName();
-    const { after, diff } = diffObjects(this.#objects, { bodies, held, newName });
-    this.#objects = after;
-    return diff;
+  #bodyOf(policy: WorkloadPolicy): Body {
+    const known = this.#bodies.get(policy);
+    if (known !== undefined) return known;
+    const body = { name: this.#objects.newName(), policy, guests: 0 };
+    this.#bodies.set(policy, body);
+    return body;
   }
 
-  #newName(): string {
-    return (this.#names++).toString(36);
+  #forget(workload: string): Body | undefined {
+    const sent = this.#guests.get(workload);
+    if (sent !== undefined) this.#freeNumbers.push(sent.number);
+    this.#guests.delete(workload);
+    return sent?.body;
   }
 }
 
-function canAdvance(before: SentGuest["guest"], after: SentGuest["guest"]): boolean {
+function canAdvance(before: SentGuest, after: GuestVersion): boolean {
   return (
     before.epoch === after.epoch &&
     before.version <= after.version &&

@@ -1,4 +1,4 @@
-import { assemble, marshal, RenderedError, references } from "@ringwall/rendered";
+import { assemble, marshal, RenderedError, RulePool, references } from "@ringwall/rendered";
 import { GenerationalCache } from "@ringwall/streams";
 import { EnforcementMode } from "@ringwall/wire";
 import { BODY_OVERHEAD_BYTES, type Body, MEMORY_PER_BYTE } from "./body.ts";
@@ -27,6 +27,7 @@ export class BodyCache {
   readonly #pinned = new PinnedBodies(PINNED_BYTES);
   /** Enforcement mode by digest. STATUS shows a head's mode even if its body is not cached. */
   readonly #modes = new GenerationalCache<EnforcementMode>(Number.POSITIVE_INFINITY, () => 1);
+  readonly #rules = new RulePool();
   readonly #assemblies = new Map<string, Assembly>();
   readonly #waiting = new Map<string, Set<string>>();
   /** The bodies that were given up as bases since the last cleanup. */
@@ -221,7 +222,7 @@ export class BodyCache {
   }
 
   #finish(digest: string, assembly: Assembly, manifest: Uint8Array): void {
-    const policy = assemble(manifest, (object) => assembly.parts.get(object), 0n);
+    const policy = assemble(manifest, (object) => assembly.parts.get(object), 0n, this.#rules);
     let weight = BODY_OVERHEAD_BYTES;
     for (const part of assembly.parts.values()) weight += part.length * MEMORY_PER_BYTE;
     const body = { digest, policy, manifest, parts: assembly.parts, weight, snapshot: undefined };

@@ -16,8 +16,11 @@ const WARM_UP_ROLLOUTS = 7;
 /** Longer than any retention period. AUDIT has the longest, a year. */
 const AGE_MS = 400 * 86_400_000;
 
-/** Bytes per deleted workload that count as noise. A set that keeps every id takes about 80. */
-const NOISE_BYTES = 40;
+/**
+ * Bytes per deleted workload that count as noise. A set that keeps every id takes 40 for the id alone, and
+ * that is all that shows if its table grows in only one of the two periods.
+ */
+const NOISE_BYTES = 36;
 
 /** The places that may grow, and why. This run is too short to reach the fixed limits. */
 const EXEMPT: ReadonlyMap<string, string> = new Map([

@@ -86,23 +86,6 @@ export function contentSet(texts: readonly string[], kind: SetKind): ContentSet 
   return { kind, digest: digestOfSet(members, kind), members };
 }
 
-/** Returns the set of each rule and route split. Equal keys in two bodies mean the same rule or split. */
-export function contentSets(policy: PolicyInput | undefined): Map<string, ContentSet> {
-  const body = canonical(policy);
-  const sets = new Map<string, ContentSet>();
-  const add = (key: string, kind: SetKind, members: Canonical<string[]>) =>
-    sets.set(key, { kind, digest: digestOfSet(members, kind), members });
-  for (const { ruleId, peerCidrs } of [...body.inboundRules, ...body.orderedRules.map(matchOf)]) {
-    add(`rule ${ruleId}`, "peers", peerSet(peerCidrs));
-  }
-  for (const { outbound, route, splits } of body.outboundRoutes) {
-    for (const [position, { key, endpoints }] of splits.entries()) {
-      add(JSON.stringify([outbound, route, position, key]), "endpoints", endpointSet(endpoints));
-    }
-  }
-  return sets;
-}
-
 /**
  * Returns the unique hex digests of the sets that a BodyManifest refers to, in order of appearance.
  *
@@ -150,18 +133,7 @@ export function assembleFromSets(
   version: bigint,
   pool?: RulePool,
 ): Canonical<WorkloadPolicy> {
-  const manifest = decodeManifest(manifestBytes);
-  return assembleManifest(manifest, manifestDigest(manifestBytes), getSet, version, pool);
-}
-
-/** Like `assembleFromSets`, for a decoded manifest. The policy must have the digest `wanted`. */
-export function assembleManifest(
-  manifest: BodyManifest,
-  wanted: string,
-  getSet: (digest: string, kind: SetKind) => Canonical<string[]>,
-  version: bigint,
-  pool?: RulePool,
-): Canonical<WorkloadPolicy> {
+  const [manifest, wanted] = [decodeManifest(manifestBytes), manifestDigest(manifestBytes)];
   const readRule = ({ id, peers, protocol, ports }: RuleManifest): ResolvedRule => {
     const rule: ResolvedRule = {
       $typeName: "ringwall.v1.ResolvedRule",

@@ -1,13 +1,9 @@
 import { hash } from "node:crypto";
 import {
   type BodyDigest,
-  type BodyManifest,
   fromHex,
   type OutboundRoute,
   type ResolvedRule,
-  type RouteManifest,
-  type RuleManifest,
-  toHex,
   type WorkloadPolicy,
 } from "@ringwall/wire";
 import {
@@ -70,11 +66,6 @@ export function bodyDigestBytes(policy: PolicyInput | undefined): Uint8Array<Arr
   return fromHex(bodyDigest(policy));
 }
 
-/** Returns the digest of a decoded manifest. Unknown fields do not count. */
-export function digestOfManifest(manifest: BodyManifest): string {
-  return hashWritten(writer, CONTENT_TYPES.body, () => writeManifest(manifest));
-}
-
 /** Encodes a policy's BodyManifest into a pooled buffer, for brief use. Empty without a policy. */
 export function encodeManifest(policy: PolicyInput | undefined): Uint8Array {
   writer.reset();
@@ -126,10 +117,10 @@ function hashWritten(to: WireWriter, type: number, write: () => void): string {
   return digest;
 }
 
-function writeManifest(body: WorkloadPolicy | BodyManifest): void {
+function writeManifest(body: WorkloadPolicy): void {
   if (body.mode !== 0) writer.int32(BODY.mode, body.mode);
-  for (const rule of "rules" in body ? body.rules : body.inboundRules) writeRule(BODY.rule, rule);
-  for (const route of "routes" in body ? body.routes : body.outboundRoutes) writeRoute(route);
+  for (const rule of body.inboundRules) writeRule(BODY.rule, rule);
+  for (const route of body.outboundRoutes) writeRoute(route);
   for (const rule of body.orderedRules) {
     const begun = writer.begin(BODY.orderedRule);
     if (rule.match !== undefined) writeRule(ORDERED.match, rule.match);
@@ -138,22 +129,16 @@ function writeManifest(body: WorkloadPolicy | BodyManifest): void {
   }
 }
 
-function writeRule(tag: number, rule: ResolvedRule | RuleManifest): void {
+function writeRule(tag: number, rule: ResolvedRule): void {
   const begun = writer.begin(tag);
-  const id = "id" in rule ? rule.id : rule.ruleId;
-  if (id !== "") writer.text(RULE.id, id);
+  if (rule.ruleId !== "") writer.text(RULE.id, rule.ruleId);
   if (rule.protocol !== 0) writer.int32(RULE.protocol, rule.protocol);
   writePorts(writer, RULE.port, rule.ports);
-  writeSetDigest(RULE.peers, "peers" in rule ? rule.peers : rule.peerCidrs, "peers");
+  writer.hex(RULE.peers, digestOfSet(rule.peerCidrs, "peers"));
   writer.end(begun);
 }
 
-/** `set` is a canonical set or its digest. */
-function writeSetDigest(tag: number, set: string[] | Uint8Array, kind: SetKind): void {
-  writer.hex(tag, Array.isArray(set) ? digestOfSet(set, kind) : toHex(set));
-}
-
-function writeRoute(route: OutboundRoute | RouteManifest): void {
+function writeRoute(route: OutboundRoute): void {
   const begun = writer.begin(BODY.route);
   if (route.outbound !== "") writer.text(ROUTE.outbound, route.outbound);
   if (route.route !== "") writer.text(ROUTE.route, route.route);
@@ -163,7 +148,7 @@ function writeRoute(route: OutboundRoute | RouteManifest): void {
     const inner = writer.begin(ROUTE.split);
     if (split.key !== "") writer.text(SPLIT.key, split.key);
     if (split.weight !== 0) writer.uint32(SPLIT.weight, split.weight);
-    writeSetDigest(SPLIT.endpoints, split.endpoints, "endpoints");
+    writer.hex(SPLIT.endpoints, digestOfSet(split.endpoints, "endpoints"));
     if (split.port !== undefined) writer.text(SPLIT.port, split.port);
     writer.end(inner);
   }

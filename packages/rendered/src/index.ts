@@ -11,18 +11,15 @@ export {
   type PolicyInput,
   withVersion,
 } from "./canonical.ts";
-export { changeSet } from "./change-set.ts";
 export { writeClusterService } from "./cluster-service.ts";
 export {
   assemble,
   assembleFromSets,
-  assembleManifest,
   type Content,
   type ContentLookup,
   type ContentSet,
   content,
   contentSet,
-  contentSets,
   decodeManifest,
   manifestDigest,
   references,
@@ -31,12 +28,11 @@ export {
 export * from "./decide/index.ts";
 export { describe, describeChanges } from "./describe.ts";
 export { delta, diff } from "./diff.ts";
-export { bodyDigest, bodyDigestBytes, digestOfManifest, encodeManifest } from "./digest.ts";
+export { bodyDigest, bodyDigestBytes, encodeManifest } from "./digest.ts";
 export { enforcedPart } from "./enforced-part.ts";
 export { equal } from "./equal.ts";
 export { RenderedError, type RenderedErrorCode } from "./errors.ts";
 export { withExpiredPeers } from "./expired-peers.ts";
-export { manifestOf } from "./manifest-of.ts";
 export { EXPIRED_PEERS_PREFIX } from "./markers.ts";
 export { marshal, type Ordering, unmarshal, writeOrdering } from "./marshal.ts";
 export {
@@ -65,7 +61,6 @@ export {
 } from "./schema-level.ts";
 export { knownDifference, setDifference } from "./set-difference.ts";
 export { endpointSet, peerSet } from "./sets.ts";
-export { swapSets } from "./swap-sets.ts";
 export {
   joinManifest,
   listedSets,

@@ -81,6 +81,64 @@ describe("a change of peers", () => {
   });
 });
 
+describe("a change of ports", () => {
+  const fleet = (port: number, action = ALLOW, count = 20) =>
+    guests(
+      hosts(count).map((own) =>
+        body([
+          [action, port, [A]],
+          [ALLOW, 443, [own]],
+        ]),
+      ),
+    );
+
+  it("rewrites only the chain of a rule that many guests allow", () => {
+    const [script, ...more] = steps(fleet(80), fleet(81));
+    expect(more).toEqual([]);
+    expect(script).toMatch(/^flush chain rules_shared_0\n.* dport 81 /s);
+    expect(script.match(/chain \w+ \{/g)).toHaveLength(1);
+    const { table } = plan(fleet(81), compile(fleet(80)));
+    expect(meaningOf(table)).toEqual(meaningOf(compile(fleet(81))));
+    expect(planUpdate(table, compile(fleet(81), table))?.transactions).toEqual([]);
+  });
+
+  it("is compiled if the rule has no chain of its own", () => {
+    expect(steps(fleet(80, ALLOW, 1), fleet(81, ALLOW, 1))).toBe("compiled");
+    expect(steps(fleet(80, DENY), fleet(81, DENY))).toBe("compiled");
+  });
+
+  it("is compiled if one guest keeps the old ports", () => {
+    const [before, after] = [fleet(80), fleet(81)];
+    const bindings = new Map([...after.bindings, ...[...before.bindings].slice(0, 1)]);
+    expect(steps(before, { ...after, bindings })).toBe("compiled");
+  });
+});
+
+describe("a peer that is allowed before and after a change", () => {
+  /** Returns the elements that the update adds to or deletes from a set of the first table. */
+  function changedInPlace(from: GuestTable, to: GuestTable): string[] {
+    const before = compile(from);
+    const { table, update } = plan(to, before);
+    const names = new Set(before.addressSets.map(({ name }) => name));
+    return update.transactions
+      .flatMap((each) => formatTransaction(table.name, each).split("\n"))
+      .filter((line) => names.has(/^\w+ element \S+ \S+ (s\d\S+)/.exec(line)?.[1]));
+  }
+
+  it("stays in the old set while its guest gets other chains", () => {
+    const before = one([ALLOW, 80, [A, B]]);
+    expect(changedInPlace(before, one([ALLOW, 80, [A]]))).toHaveLength(1);
+    expect(changedInPlace(before, one([ALLOW, 80, [A]], [ALLOW, 80, [B]]))).toEqual([]);
+  });
+
+  it("does not join a deny set before it joins the allow set that outranks it", () => {
+    const table = (first: string[], second: string[]) =>
+      one([ALLOW, 80, [C, ...first]], [DENY, 80, ["10.9.0.4/32", ...second]], [ALLOW, 80, [A]]);
+    expect(changedInPlace(table([], []), table([B], [A]))).toHaveLength(2);
+    expect(changedInPlace(table([], []), table([A], [A]))).toEqual([]);
+  });
+});
+
 /** The elements of each address set. */
 type Elements = Map<string, Set<string>>;
 

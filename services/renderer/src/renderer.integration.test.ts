@@ -341,7 +341,7 @@ describe("renderer", () => {
       await start("one", "prod", { wideGuests: 1 });
     };
     const askForAll = () => bus.nc.publish(bus.names.internal("batch.want"));
-    await plane.workload("hv", { takesWideSets: true });
+    await plane.workload("hv");
     await plane.workload("db", { labels: { app: "db" }, host: "hv" });
     await plane.workload("spare", { addresses: ["10.0.0.2"] });
     await plane.commit({ [RULESET]: rules(5432) });

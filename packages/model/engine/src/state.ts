@@ -31,7 +31,6 @@ import { Inventory } from "./workloads/inventory.ts";
 import { Quarantines } from "./workloads/quarantines.ts";
 import { Roles } from "./workloads/roles.ts";
 import { Sites } from "./workloads/sites.ts";
-import { WideHosts } from "./workloads/wide-hosts.ts";
 
 /** Maximum number of classes, label sets and selectors that are freed without yielding. */
 const SWEPT_PER_STEP = 500;
@@ -60,7 +59,6 @@ export class EngineState {
   readonly routes: RouteStore = new RouteStore(this);
   readonly rulesetStore = new RulesetStore(this.labels, this.sources);
   readonly containers = new Containers(this.rulesetStore);
-  readonly wideHosts: WideHosts = new WideHosts(this);
   readonly roles: Roles = new Roles(this);
   readonly fleet: Fleet = new Fleet(this);
   readonly peers: PeerSets = new PeerSets(this);

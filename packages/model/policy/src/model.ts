@@ -388,8 +388,6 @@ export interface WorkloadSpec {
   readonly hasOldAgent?: true;
   /** Set for a node whose policy holds the followed routes for all pods. Its pods only name them. */
   readonly holdsRoutes?: true;
-  /** Set for a host whose guests' policies may name wide sets. */
-  readonly takesWideSets?: true;
   /** Set if the guest stands for containers. `namespace` is the one that its rows were accepted for. */
   readonly container?: { readonly project: string; readonly namespace: string };
   readonly rows: readonly RowSpec[];

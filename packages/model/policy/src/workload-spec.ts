@@ -67,7 +67,6 @@ export function workloadSpec(record: WorkloadRecord): WorkloadSpec {
     ...(record.takesNodeRoutes &&
       record.host === "" &&
       NODE_LABEL in record.labels && { holdsRoutes: true }),
-    ...(record.takesWideSets && { takesWideSets: true }),
     ...(container && { container: { project: container.project, namespace } }),
     ...bridgesOf(record),
     ...(hasContainerSubnets(record.attributes) && {

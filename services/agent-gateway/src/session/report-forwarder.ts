@@ -177,7 +177,6 @@ export class ReportForwarder {
       host: member.link?.agent.workload ?? "",
       ...(profile?.lacksClusterRoutes && { hasOldAgent: true }),
       ...(profile?.takesNodeRoutes && { takesNodeRoutes: true }),
-      ...(profile?.takesObjects && { takesWideSets: true }),
     };
     const answer = yield* attempt(callService(names, "workload.report", report, { partition }));
     if (answer instanceof EffectFailed) return { code: "unavailable", problem: "", revision: 0n };

@@ -36,7 +36,6 @@ describe("RecordInterner", () => {
       hasRowChecks: true,
       hasOldAgent: true,
       takesNodeRoutes: true,
-      takesWideSets: true,
       runsWithoutAddress: true,
       isLoginRevoked: true,
       disposable: { token: "UTOKEN", machine: "UMACHINE" },

@@ -77,7 +77,6 @@ export class RecordInterner {
     if (record.yieldsAddresses !== undefined) copy.yieldsAddresses = record.yieldsAddresses;
     if (record.hasOldAgent !== undefined) copy.hasOldAgent = record.hasOldAgent;
     if (record.takesNodeRoutes !== undefined) copy.takesNodeRoutes = record.takesNodeRoutes;
-    if (record.takesWideSets !== undefined) copy.takesWideSets = record.takesWideSets;
     if (record.endpointProblem !== undefined) copy.endpointProblem = record.endpointProblem;
     if (record.confirmId !== undefined) copy.confirmId = record.confirmId;
     if (record.$unknown !== undefined) copy.$unknown = record.$unknown;

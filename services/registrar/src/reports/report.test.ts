@@ -276,7 +276,7 @@ it("remembers what a host's agent supports until an agent reports again", () => 
   const fromAgent = { source: WorkloadSource.AGENT, addresses: ["10.0.0.1"] };
   for (const source of [WorkloadSource.AGENT, WorkloadSource.OPERATOR]) {
     const host = existing({ source, addresses: ["10.0.0.1"] });
-    for (const flag of ["hasOldAgent", "takesNodeRoutes", "takesWideSets"] as const) {
+    for (const flag of ["hasOldAgent", "takesNodeRoutes"] as const) {
       const old = stored({ ...fromAgent, [flag]: true }, host).record;
       const relabelled = stored(
         { source: WorkloadSource.OPERATOR, labels: { a: "b" } },

@@ -223,7 +223,6 @@ function applyInventory(
   if (fromAgent ? request.hasOldAgent : existing?.hasOldAgent) record.hasOldAgent = true;
   if (fromAgent ? request.takesNodeRoutes : existing?.takesNodeRoutes)
     record.takesNodeRoutes = true;
-  if (fromAgent ? request.takesWideSets : existing?.takesWideSets) record.takesWideSets = true;
   if (fromAgent && request.runsWithoutAddress) record.runsWithoutAddress = true;
   return { record, problems: [...services.problems, ...addresses.problems] };
 }
@@ -243,7 +242,6 @@ function applyLiveness(
     confirmId: request.confirmId,
     hasOldAgent: request.hasOldAgent,
     takesNodeRoutes: request.takesNodeRoutes,
-    takesWideSets: request.takesWideSets,
     leased: true,
     timeUnixMs: BigInt(context.wallMs),
   };

@@ -43,7 +43,6 @@ export function sameRecord(a: WorkloadRecord, b: WorkloadRecord): boolean {
     a.yieldsAddresses === b.yieldsAddresses &&
     a.hasOldAgent === b.hasOldAgent &&
     a.takesNodeRoutes === b.takesNodeRoutes &&
-    a.takesWideSets === b.takesWideSets &&
     a.runsWithoutAddress === b.runsWithoutAddress &&
     a.hasRowChecks === b.hasRowChecks &&
     a.unheardUnixMs === b.unheardUnixMs &&

@@ -55,7 +55,7 @@ it.each(["host", "guest"])(
         (now) => now.peers === peers && now.isRefused === isRefused,
       );
 
-    await plane.workload("hv", { takesWideSets: true });
+    await plane.workload("hv");
     await plane.workload("db", { labels: { app: "db" }, ...(kind === "guest" && { host: "hv" }) });
     for (const n of [1, 2, 3]) await web(n);
     await plane.commit({ "policy/ruleset/db/ruleset.yaml": RULESET });

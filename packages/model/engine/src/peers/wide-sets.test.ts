@@ -16,10 +16,9 @@ const workload = (id: string, role: string, slot: number): WorkloadSpec => ({
   presence: "live",
   enforced: true,
 });
-const NEW_HOST = { ...workload("new", "host", 1), takesWideSets: true };
-const OLD_HOST = workload("old", "host", 2);
+const HOST = workload("hv", "host", 1);
 const MONITOR = workload("monitor", "monitor", 3);
-const guest = (at: number, host = "new") => ({ ...workload(`db-${at}`, "db", 10 + at), host });
+const guest = (at: number) => ({ ...workload(`db-${at}`, "db", 10 + at), host: "hv" });
 const guests = (count: number) => Array.from({ length: count }, (_, at) => guest(at));
 
 const rule = (role: string) => ({
@@ -43,7 +42,7 @@ class Run {
   constructor(configuration: Configuration, workloads: readonly WorkloadSpec[]) {
     this.#configuration = configuration;
     this.engine.apply([{ kind: "configuration", configuration }]);
-    this.put(NEW_HOST, OLD_HOST, MONITOR, ...workloads);
+    this.put(HOST, MONITOR, ...workloads);
   }
 
   /** Returns the ids that got a new head. */
@@ -95,10 +94,10 @@ class Run {
 }
 
 it("gives a new head only to the list, and to those that cannot name the set", () => {
-  const run = new Run(configure(), [...guests(WIDE_GUESTS), guest(9, "old")]);
+  const run = new Run(configure(), guests(WIDE_GUESTS));
   expect(run.naming).toEqual(["db-0", "db-1", "db-2", "db-3"]);
   const changed = run.put({ ...MONITOR, addresses: ["10.0.0.4"] });
-  expect(changed).toEqual(["db-9", "new", "old", WIDE_SETS_ID]);
+  expect(changed).toEqual(["hv", WIDE_SETS_ID]);
   expect(run.engine.usersOfChangedSets().toSorted()).toEqual(run.naming);
 });
 
@@ -112,14 +111,6 @@ it("keeps a set wide until fewer than half as many guests allow it", () => {
   expect(run.naming).toEqual(["db-0", "db-1"]);
   expect(leave(1)).toEqual(["db-0", "db-1"]);
   expect(run.engine.wideSets).toBeUndefined();
-});
-
-it("follows a host's agent to a release without wide sets, and back", () => {
-  const run = new Run(configure(), guests(WIDE_GUESTS));
-  run.put({ ...NEW_HOST, takesWideSets: false });
-  expect(run.naming).toEqual([]);
-  run.put(NEW_HOST);
-  expect(run.naming).toHaveLength(WIDE_GUESTS);
 });
 
 it.each<[string, Partial<RulesetSpec>]>([
@@ -160,10 +151,9 @@ it("renders the same policies as without wide sets while everything changes", ()
   const sizes = new Set<number>();
   for (let step = 0; step < 300; step += 1) {
     if (step % 20 === 0) run.commit(configurations[below(3)] ?? configure());
-    if (step % 25 === 0) run.put({ ...OLD_HOST, takesWideSets: below(2) === 0 });
     const labels = { role: roles[below(4)] ?? "" };
     const addresses = [`10.0.1.${step % 250}`];
-    run.put({ ...guest(below(12), below(3) === 0 ? "old" : "new"), labels, addresses });
+    run.put({ ...guest(below(12)), host: below(3) === 0 ? undefined : "hv", labels, addresses });
     sizes.add(run.sets.size);
   }
   expect([...sizes].sort()).toEqual([0, 1, 3]);

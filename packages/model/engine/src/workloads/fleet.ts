@@ -24,7 +24,6 @@ import type { Inventory } from "./inventory.ts";
 import type { Quarantines } from "./quarantines.ts";
 import type { Roles } from "./roles.ts";
 import type { Sites } from "./sites.ts";
-import type { WideHosts } from "./wide-hosts.ts";
 
 /** Maximum length of a workload id. */
 const ID_LENGTH = 64;
@@ -42,7 +41,6 @@ interface FleetDeps {
   readonly routes: RouteStore;
   readonly sites: Sites;
   readonly texts: StringInterner;
-  readonly wideHosts: WideHosts;
   /** Called when addresses join or leave a label set. */
   addressesMoved(set: number, texts: readonly number[]): void;
 }
@@ -232,12 +230,8 @@ export class Fleet {
 
   /** Re-evaluates the workloads of the hosts whose sites change their extent, or that get another kind of agent. */
   *applySites(perStep: number): Generator<void, void> {
-    const { clusterCallers, roles, sites, wideHosts } = this.#deps;
-    const toggled = new Set([
-      ...sites.takeToggled(),
-      ...clusterCallers.takeToggledNodes(),
-      ...wideHosts.takeToggled(),
-    ]);
+    const { clusterCallers, roles, sites } = this.#deps;
+    const toggled = new Set([...sites.takeToggled(), ...clusterCallers.takeToggledNodes()]);
     const pause = new YieldBudget(perStep);
     // A scan spares every fleet an index of guests by host.
     for (let workload = 0; toggled.size > 0 && workload < this.#ids.bound; workload++) {
@@ -280,7 +274,6 @@ export class Fleet {
     const { cluster, containers, denials, quarantines, roles } = this.#deps;
     cluster.defineZone(this.name(workload), spec?.labels[ZONE_LABEL]);
     this.#deps.clusterCallers.defineNode(this.name(workload), former, spec);
-    this.#deps.wideHosts.define(this.name(workload), spec);
     containers.touch(former);
     containers.touch(spec);
     const before = roles.sets.of(workload);

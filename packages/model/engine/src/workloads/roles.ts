@@ -8,7 +8,6 @@ import { Membership, NO_LIST } from "../store/membership.ts";
 import type { Containers } from "./containers.ts";
 import type { Inventory } from "./inventory.ts";
 import type { Site, Sites } from "./sites.ts";
-import type { WideHosts } from "./wide-hosts.ts";
 
 interface RolesDeps {
   readonly clusterCallers: ClusterCallers;
@@ -17,7 +16,7 @@ interface RolesDeps {
   readonly labels: LabelIndex;
   readonly routes: RouteStore;
   readonly sites: Sites;
-  readonly wideHosts: WideHosts;
+  readonly wideGuests: number;
 }
 
 /** A workload that stays enforced although the inventory declares another mode, or none. */
@@ -109,8 +108,10 @@ export class Roles {
       spec,
       site?.extent === "routes" ? site.id : "",
     );
-    // A site's peers differ from the common ones.
-    const takesWideSets = site === undefined && this.#deps.wideHosts.serves(spec);
+    // A site's peers differ from the common ones, and the gateway orders a container guest's versions with
+    // its host's addresses.
+    const mayBeWide = spec.host !== undefined && spec.container === undefined && site === undefined;
+    const takesWideSets = mayBeWide && Number.isFinite(this.#deps.wideGuests);
     const hasNewForm = called || hasMoved || takesWideSets !== this.takesWideSets(workload);
     if (hasNewForm || set !== this.sets.of(workload) || mode !== this.#modes[workload]) {
       this.#touched.push(workload);

@@ -3,6 +3,7 @@ import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import { EXIT_CODES } from "@ringwall/cli";
 import { eventually } from "@ringwall/testkit";
+import { AgentState } from "@ringwall/wire";
 import { expect, it, onTestFinished } from "vitest";
 import { awaitRecording, expectFlows, flowTables } from "../../../support/kernel/recorded-flows.ts";
 import type { Host } from "../../../support/lab/host.ts";
@@ -150,8 +151,14 @@ kernelSuite("an upgrade by the guide", () => {
         await plane.ready();
         await newCli("topology", "apply");
         expect(await lab.json("history")).toMatchObject({ commits });
-        await lab.synced();
-        await plane.must(apply, change(9001));
+        await lab.synced(["hv"]);
+        // The host takes the change. Its guests keep their rules, and nothing calls them current.
+        const held = await plane.spawn(apply, change(9001));
+        expect(held.code, held.stdout + held.stderr).toBe(EXIT_CODES["not-converged"]);
+        await lab.synced(["hv"]);
+        const guests = (await plane.operator.statuses()).filter((each) => each.host === "hv");
+        const frozen = { state: AgentState.DEGRADED, cause: expect.stringMatching(/agent of hv$/) };
+        expect(guests).toMatchObject([frozen, frozen]);
         const isUnsupported = /unsupported/i.test((await plane.spawn(["status"])).stdout);
         expect(isUnsupported).toBe(commit === OLD_COMMIT);
 
@@ -161,6 +168,7 @@ kernelSuite("an upgrade by the guide", () => {
         const isUp = (text: string) =>
           text.includes('"phase":"open"') && text.includes('"bound":2');
         await eventually("the new agent has its guests", status, isUp, DEADLINE_MS);
+        await lab.synced();
         await plane.must(apply, change(9002));
         expect(await newCli("status", "--check")).not.toContain(version);
         await newCli("doctor");

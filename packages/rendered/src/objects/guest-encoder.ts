@@ -66,7 +66,8 @@ export class GuestEncoder {
   ): EncodedGuests {
     const diff = this.#objects.update(this.#moveGuests(changed, gone), held);
     const inputs = new Map<Inputs | undefined, number>();
-    for (const guest of changed) if (guest.inputs) inputs.getOrInsert(guest.inputs, inputs.size);
+    for (const { inputs: own } of changed)
+      if (own && !inputs.has(own)) inputs.set(own, inputs.size);
     const heads: GuestHead[] = [];
     const groups: (Omit<GuestAdvance, "guests"> & { readonly numbers: number[] })[] = [];
     for (const guest of changed) {

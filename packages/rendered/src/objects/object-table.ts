@@ -84,7 +84,7 @@ export class ObjectTable {
         const has = (set: unknown): set is ContentSet =>
           (set as ContentSet | undefined)?.digest === digest;
         const own = this.#sets.get(change.name);
-        return (has(own) ? own : this.#sets.values().find(has))?.members ?? findSet(digest);
+        return (has(own) ? own : [...this.#sets.values()].find(has))?.members ?? findSet(digest);
       }),
     );
   }

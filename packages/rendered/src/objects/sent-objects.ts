@@ -116,10 +116,12 @@ export class SentObjects {
     held: readonly WorkloadPolicy[],
   ): ObjectDiff {
     for (const rule of added) {
-      rule.sets = rule.part.sets.map((set) =>
-        this.#sets.getOrInsert(set.digest, { name: "", users: 0, set }),
-      );
-      for (const set of rule.sets) set.users += 1;
+      rule.sets = rule.part.sets.map((set) => {
+        const sent = this.#sets.get(set.digest) ?? { name: "", users: 0, set };
+        this.#sets.set(set.digest, sent);
+        sent.users += 1;
+        return sent;
+      });
     }
     const freeSets = new Set<SentSet>();
     for (const { sets } of free) for (const set of sets) if (--set.users === 0) freeSets.add(set);
@@ -163,9 +165,9 @@ export class SentObjects {
 
   /** Returns the sets that the receiver has: by digest, and by position and role. */
   #bases(held: readonly WorkloadPolicy[]): Map<string, ContentSet> {
-    const sent = this.#rules.values().flatMap(({ name, part }) => (name === "" ? [] : [part]));
+    const sent = [...this.#rules.values()].flatMap(({ name, part }) => (name === "" ? [] : [part]));
     const bases = new Map<string, ContentSet>();
-    for (const { role, sets } of new Set([...new Set(held).values().flatMap(partsOf), ...sent])) {
+    for (const { role, sets } of new Set([...[...new Set(held)].flatMap(partsOf), ...sent])) {
       for (const [at, set] of sets.entries()) bases.set(set.digest, set).set(`${at} ${role}`, set);
     }
     return bases;

@@ -2,10 +2,11 @@
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { fromBinary } from "@bufbuild/protobuf";
 import { NftablesGuestBackend } from "@ringwall/agent";
 import { inNetns, Netlab } from "@ringwall/devenv";
-import { bodyDigest, type Canonical } from "@ringwall/rendered";
-import type { WorkloadPolicy } from "@ringwall/wire";
+import { bodyDigest, type Canonical, content } from "@ringwall/rendered";
+import { type BodyManifest, BodyManifestSchema, type WorkloadPolicy } from "@ringwall/wire";
 import { runIn } from "./packet-probes.ts";
 
 type GuestTable = Parameters<NftablesGuestBackend["install"]>[0];
@@ -79,9 +80,13 @@ const OBSERVER = `table inet observer {
 /** Probes that should arrive are sent again for this long: they may wait for neighbour discovery. */
 const RETRY_MS = 30_000;
 
-/** Returns the guest body of a policy. */
-export function guestBody(policy: Canonical<WorkloadPolicy>): GuestBody {
-  return { digest: bodyDigest(policy), policy };
+/** Returns the guest body of a policy. The backends of 0.8.0 and older also need its manifest. */
+export function guestBody(
+  policy: Canonical<WorkloadPolicy>,
+): GuestBody & { readonly manifest: BodyManifest } {
+  const { digest, objects } = content(policy);
+  const manifest = fromBinary(BodyManifestSchema, objects.get(digest) ?? new Uint8Array());
+  return { digest: bodyDigest(policy), manifest, policy };
 }
 
 /** Returns the addresses of a machine as peers of a rule. */

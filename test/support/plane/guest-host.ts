@@ -129,9 +129,9 @@ export class GuestHost implements AsyncDisposable {
     return this.#started.agent.guests;
   }
 
-  /** The guests whose policies the agent holds, sorted. */
-  get held(): readonly string[] {
-    return [...(this.#started.agent.guests?.policies().keys() ?? [])].sort();
+  /** Returns those of `ids` whose policies the agent holds. */
+  held(...ids: readonly string[]): readonly string[] {
+    return ids.filter((id) => this.link?.policyOf(id) !== undefined);
   }
 
   /** Returns what the table does with an address. Undefined if the address is not bound. */

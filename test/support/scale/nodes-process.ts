@@ -24,7 +24,8 @@ class WatchedStore extends MemoryGuestStore {
     for (const [id, guest] of state.guests) {
       const before = this.#guests.get(id);
       const isSame = before?.version === guest.version && before.epoch === guest.epoch;
-      if (!isSame || before.digest !== guest.digest) this.updates += 1;
+      if (!isSame || (before.body !== guest.body && before.body.digest !== guest.body.digest))
+        this.updates += 1;
     }
     this.#guests = state.guests;
     this.#check();

@@ -95,7 +95,7 @@ beforeAll(async () => {
   await putWeb("web-1", "10.40.0.1");
   await plane.must(["apply", "-f", "-"], documents(["192.0.2.0/24"]));
   await plane.ready();
-  const isWide = (id: string) => host.link?.policies().get(id)?.inputs?.wideSets;
+  const isWide = (id: string) => host.link?.policyOf(id)?.inputs?.wideSets;
   await vi.waitUntil(() => IDS.every(isWide), POLL);
   expect(installedPeers()).toEqual(["10.40.0.1/32", "192.0.2.0/24"]);
   await allShow("SYNCED");

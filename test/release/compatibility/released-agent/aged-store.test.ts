@@ -1,6 +1,7 @@
 import { readFileSync } from "node:fs";
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
+import { MemoryBackend } from "@ringwall/agent/testing";
 import { ALL_IN_ONE_NODE_OPTIONS } from "@ringwall/installation";
 import { ALL_PARTITIONS } from "@ringwall/streams";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
@@ -19,7 +20,7 @@ import {
   deletedPod,
   injectTombstones,
 } from "./aged-checkpoints.ts";
-import { unpackRelease } from "./unpack-release.ts";
+import { loadReleased, unpackRelease } from "./unpack-release.ts";
 
 const TOMBSTONES = 1_500_000;
 const MIB = 1024 * 1024;
@@ -64,7 +65,7 @@ beforeAll(async () => {
   plane = cleanup.use(await ControlPlane.start({ root, workloads: WORKLOADS, settings }));
   await settle(plane);
   node = cleanup.use(new GuestHost("node-1", plane.nats.url, plane.directory));
-  await node.start();
+  await node.start({ release: { ...loadReleased(root, "agent/src/index.ts"), MemoryBackend } });
   await plane.operator.report({ id: node.id, labels: {}, addresses: ["10.31.0.1"] });
   await node.connect();
   await startPod("shop_live", "10.88.0.2");
@@ -72,6 +73,8 @@ beforeAll(async () => {
   await awaitCheckpoints(plane.bus, ALL_PARTITIONS);
   before = await report();
   await plane.stop(["control-plane"]);
+  await node.start();
+  await node.connect();
   await injectTombstones(plane.bus, root, ALL_PARTITIONS, TOMBSTONES);
   agedBytes = await checkpointBytes();
 }, 600_000);
@@ -111,7 +114,7 @@ describe("a store of 0.3.2 with 1,500,000 tombstones", { timeout: 600_000 }, () 
     await plane.ready();
     await startPod(id, "10.88.0.3");
     await plane.synced(LIVE + 1);
-    expect(node.link?.policies().get(id)?.policy.version).toBeGreaterThan(version);
+    expect(node.link?.policyOf(id)?.policy.version).toBeGreaterThan(version);
     await plane.must(["apply", "-f", "-", "--wait=60"], rules(6432));
     expect(node.rulesOf("10.88.0.3")).toMatchObject({
       inboundRules: [{ ports: [{ start: 6432 }] }],

@@ -37,8 +37,7 @@ let node: GuestHost;
 let offlineNode: GuestHost;
 let port = 5432;
 
-const versionOn = (host: GuestHost, id: string) =>
-  Number(host.link?.policies().get(id)?.policy.version);
+const versionOn = (host: GuestHost, id: string) => Number(host.link?.policyOf(id)?.policy.version);
 const currentRules = () => ({ inboundRules: [{ ports: [{ start: port }] }] });
 
 async function startPod(host: GuestHost, id: string, address: string): Promise<void> {
@@ -105,11 +104,13 @@ beforeAll(async () => {
   await injectTombstones(plane.bus, root, [PARTITION], DELETED_PODS);
   for (const service of DELIVERY_SERVICES) await plane.add(service);
   await plane.ready();
+  for (const host of [node, offlineNode]) await host.start();
+  await node.connect();
 }, 600_000);
 
 afterAll(() => cleanup.disposeAsync());
 
-// Both nodes run the old agent.
+// Both nodes have the state of the old agent.
 describe("a store of 0.3.2 whose deleted pods are forgotten", { timeout: 300_000 }, () => {
   chained();
 

@@ -102,19 +102,18 @@ describe.each([
       expect(await outcomeOf(image, last)).toBe("closed");
     }
   });
-
-  // The snapshot has version 2.
-  it.runIf(last !== ENFORCED)(
-    "is closed by an outdated snapshot, alone or beside its journal",
-    async () => {
-      await storeUpTo(last);
-      const image = new Map([...snapshotIn("/state"), ...disk.afterKill()]);
-      expect(await outcomeOf(image, last)).toBe("closed");
-      image.delete(JOURNAL);
-      expect(await outcomeOf(image, last)).toBe("closed");
-    },
-  );
 });
+
+it.each([NARROWED, ISOLATED])(
+  "closes a guest with an outdated snapshot, alone or beside its journal",
+  async (last) => {
+    await storeUpTo(last);
+    const image = new Map([...snapshotIn("/state"), ...disk.afterKill()]);
+    expect(await outcomeOf(image, last)).toBe("closed");
+    image.delete(JOURNAL);
+    expect(await outcomeOf(image, last)).toBe("closed");
+  },
+);
 
 describe("the guests' watermark", () => {
   it.each([ENFORCED, ISOLATED])(

@@ -110,7 +110,7 @@ kernelSuite("flows of guests", () => {
       source: { ...source, readMs: 300 },
       enforcer,
       link: {
-        policies: () => new Map(),
+        policyOf: () => undefined,
         watch: () => () => undefined,
         isOpen: () => true,
         send: (guest, body) => {

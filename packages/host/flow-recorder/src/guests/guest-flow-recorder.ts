@@ -27,7 +27,7 @@ const LOG_LABEL = "guests";
 
 /** The part of a host's session that a recorder uses. */
 interface GuestMessenger {
-  /** Returns the installed policies, by guest. */
+  /** Returns a guest's installed policy. */
   policyOf(workload: string): InstalledPolicy | undefined;
   /** Calls `changed` after each install. Returns a function that stops this. */
   watch(changed: () => void): () => void;

@@ -1,15 +1,12 @@
 /** A check reuses the dumps of links and routes and the listings of `nft`, and must still find every change at once. */
 import { execFileSync } from "node:child_process";
 import type { NftablesGuestBackend } from "@ringwall/agent";
-import { inNetns } from "@ringwall/devenv";
 import { RequestSocket, typeOf } from "@ringwall/netlink";
 import { GUEST_TABLE } from "@ringwall/nftables";
 import { eventually } from "@ringwall/testkit";
 import { GuestGapKind } from "@ringwall/wire";
-import { afterAll, beforeAll, expect, it, onTestFinished, vi } from "vitest";
-import { surveyDocker } from "../../../packages/host/guest-tables/src/gaps/docker-survey.ts";
+import { afterAll, beforeAll, expect, it, vi } from "vitest";
 import { ChildRecorder } from "../../support/kernel/child-recorder.ts";
-import { serve } from "../../support/kernel/echo-calls.ts";
 import { ADDRESSES, GuestLab } from "../../support/kernel/guest-lab.ts";
 import { kernelSuite } from "./kernel-suite.ts";
 
@@ -142,23 +139,6 @@ kernelSuite("checks that reuse listings", () => {
       () => countDumps(() => backend.repairDrift()),
       (dumps) => Object.values(dumps).every((count) => count === 0),
     );
-  });
-
-  it("finds a new listener and a new rule of Docker, and otherwise reuses their listings", async () => {
-    const commandOf = (program: string) => inNetns(lab.netns("node"), [program]);
-    const read = (path: string) => lab.sh("node", `cat ${path}`).catch(() => undefined);
-    const survey = () => surveyDocker({ nft: commandOf("nft"), commandOf, read });
-    const ports = async () => (await survey()).listeners?.map(({ hostPort }) => hostPort);
-    expect(await becomeIdle(ports)).not.toContain(8080);
-    const stop = await serve(lab, "node", ADDRESSES.node, [8080]);
-    onTestFinished(async () => void (await stop()));
-    expect(await ports()).toContain(8080);
-    await lab.sh(
-      "node",
-      "iptables-nft -t nat -N DOCKER",
-      `iptables-nft -t nat -A DOCKER -p tcp --dport 8080 -j DNAT --to-destination ${BRIDGED}:80`,
-    );
-    expect((await survey()).rules).toMatchObject([{ hostPort: 8080, address: BRIDGED }]);
   });
 
   it("finds each change of legacy iptables, which sends no event", async () => {

@@ -52,7 +52,7 @@ const LIMITS = [
   {
     change: "all",
     guests: 1000,
-    host: { nftTransactions: 1, tablesCompiled: 1, bytes: 30 * KIB },
+    host: { nftTransactions: 1, tablesCompiled: 0, bytes: KIB },
     records: { ...COMMIT, CONTENT: 50, ...LOGS },
     stored: { syncedWrites: 4, bytes: 180 * KIB },
   },

@@ -186,7 +186,7 @@ describe("guests on two hosts", { timeout: 180_000 }, () => {
       await loseRemovedMarks(id);
       if (id === "replaced") {
         await one.setGuest(id);
-        await until(() => one.held("db", "web"), []);
+        await until(() => one.held(id), []);
         await one.setGuest(id, address);
       }
       await ringwall(["workload", "admit", id, "app=other", "--host", one.id]);

@@ -2,7 +2,7 @@ import { AgentState, type Inputs } from "@ringwall/wire";
 import type { BodyCache } from "../content/body-cache.ts";
 import { objectsOf } from "../content/body-objects.ts";
 import type { Logs } from "../logs/logs.ts";
-import { decideAction } from "../session/decision.ts";
+import { decideAction, isMemberHeld } from "../session/decision.ts";
 import type { Guest, Member } from "../session/session.ts";
 import type { HostedGuests } from "./hosted-guests.ts";
 
@@ -88,8 +88,7 @@ export class EndpointCheck {
 
 /** True if the control plane, the node, or one of its pods with routes for ClusterIPs is held. */
 export function isHeld({ link, members }: HostedGuests, logs: Logs): boolean {
-  const decision = decideAction(link, logs);
-  if (decision.kind === "silent" && decision.state === AgentState.HELD) return true;
+  if (isMemberHeld(link, logs)) return true;
   for (const guest of members.values()) {
     if (guest.status.state === AgentState.HELD && mayRoute(guest)) return true;
   }

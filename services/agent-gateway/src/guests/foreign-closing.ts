@@ -1,6 +1,7 @@
 import { EnforcementMode, type GuestPush } from "@ringwall/wire";
 import type { BodyCache } from "../content/body-cache.ts";
 import type { Logs } from "../logs/logs.ts";
+import { isMemberHeld } from "../session/decision.ts";
 import type { HostedGuests } from "./hosted-guests.ts";
 
 export type ForeignClosing = Pick<GuestPush, "closeForeign" | "openForeign">;
@@ -26,9 +27,16 @@ export function takeForeignClosing(
       continue;
     }
     const closes = mode === EnforcementMode.ENFORCED;
+    const isNews = hosted.closesForeign.get(workload) !== closes;
+    // A commit that is lost may have enforced the guest.
+    if (
+      isNews &&
+      !closes &&
+      [hosted.link, ...hosted.members.values()].some((each) => isMemberHeld(each, logs))
+    )
+      continue;
     told.set(workload, closes);
-    if (hosted.closesForeign.get(workload) === closes) continue;
-    (closes ? closing.closeForeign : closing.openForeign).push(workload);
+    if (isNews) (closes ? closing.closeForeign : closing.openForeign).push(workload);
   }
   hosted.closesForeign = told;
   return closing;

@@ -1,7 +1,9 @@
 import { HEADER } from "@ringwall/streams";
 import { AgentState, EnforcementMode, GuestGapKind, StatusReason } from "@ringwall/wire";
 import { describe, expect, it } from "vitest";
+import { claim } from "../testing/bench.ts";
 import { GuestScene, HOST, sharePages, syncedGuests } from "../testing/guest-scene.ts";
+import { inputsAt } from "../testing/records.ts";
 import { A } from "../testing/scenes.ts";
 
 const OTHER = "node-2";
@@ -152,6 +154,24 @@ describe("a guest that another host lists", () => {
     expect(scene.push(OTHER)).toMatchObject({ closeForeign: ["vm"], heads: [] });
     scene.render({ ...A, mode: EnforcementMode.VISIBILITY }, ["vm"]);
     expect(beat().openForeign).toEqual(["vm"]);
+  });
+
+  it.each(["host", "guest"])("stays closed while a %s there has a lost commit", (which) => {
+    const scene = gateway("gw1");
+    scene.admit("own", { host: OTHER });
+    scene.render({ ...A, mode: EnforcementMode.VISIBILITY }, ["vm", "own"]);
+    const opened = (commit: number) => {
+      const inputs = (holder: string) => inputsAt(holder === which ? commit : 1);
+      const own = {
+        ...claim({ ...A, mode: EnforcementMode.VISIBILITY }, 1),
+        inputs: inputs("guest"),
+      };
+      scene.hello({ claims: [{ workload: "own", claim: own }] }, OTHER, { inputs: inputs("host") });
+      list(scene, OTHER, ADDRESS);
+      return scene.pushes(OTHER).flatMap(({ openForeign }) => openForeign);
+    };
+    expect(opened(9)).toEqual([]);
+    expect(opened(1)).toEqual(["vm"]);
   });
 });
 

@@ -8,6 +8,7 @@ import type { GuestRecord } from "../logs/guest-index.ts";
 import type { Logs } from "../logs/logs.ts";
 import type { ChangeTraces } from "../session/change-traces.ts";
 import { ChunkedSender } from "../session/chunked-sender.ts";
+import { isMemberHeld } from "../session/decision.ts";
 import type { DownSender } from "../session/down-sender.ts";
 import type { DuePush, Reconciler } from "../session/reconciler.ts";
 import type { Guest } from "../session/session.ts";
@@ -185,14 +186,15 @@ export class GuestPusher {
   #send(hosted: HostedGuests): void {
     const { context, logs, content, traces, handover } = this.#deps;
     const networks = logs.registry.guests.networksOf(hosted.link.agent.workload);
-    const hasNewNetworks = networks !== hosted.networks;
+    // A held host knows more about the fleet than the registry does.
+    const mayTell = !isMemberHeld(hosted.link, logs);
+    const hasNewNetworks = mayTell && networks !== hosted.networks;
     const closing = takeForeignClosing(hosted, logs, content.bodies, () =>
       this.#awaitingBodies.add(hosted),
     );
     const foreign = closing.closeForeign.length + closing.openForeign.length;
-    const fleetAddresses = hosted.wantsAddresses
-      ? logs.addresses.changeSince(hosted.addresses)
-      : undefined;
+    const fleetAddresses =
+      mayTell && hosted.wantsAddresses ? logs.addresses.changeSince(hosted.addresses) : undefined;
     const ready = handover.findSendable(hosted);
     const guests = ready.length + hosted.departed.size + foreign;
     if (guests === 0 && !hasNewNetworks && fleetAddresses === undefined) return;
@@ -207,7 +209,7 @@ export class GuestPusher {
       hosted.unassigned.delete(guest.agent.workload);
       hosted.setOnHost(guest, undefined);
     }
-    hosted.networks = networks;
+    if (hasNewNetworks) hosted.networks = networks;
     if (fleetAddresses !== undefined) hosted.addresses = logs.addresses.list;
     const ids = gone.map(({ agent }) => agent.workload);
     const bytes = encodePush(

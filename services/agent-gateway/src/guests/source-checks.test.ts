@@ -8,7 +8,7 @@ import {
 } from "@ringwall/wire";
 import { describe, expect, it } from "vitest";
 import { HOST, syncedGuests } from "../testing/guest-scene.ts";
-import { registered } from "../testing/records.ts";
+import { inputsAt, registered } from "../testing/records.ts";
 import { A } from "../testing/scenes.ts";
 
 function write(scene, id: string, fields): void {
@@ -45,6 +45,14 @@ describe("the fleet's addresses", () => {
     scene.bench.wait(1500);
     expect(scene.bench.all("read-last")).toEqual([]);
     expect(scene.pushes()).toEqual([]);
+  });
+
+  it("do not go to a host that has a lost commit", () => {
+    const scene = fleet();
+    scene.hello({}, HOST, { inputs: inputsAt(9) });
+    scene.settle();
+    want(scene);
+    expect(changes(scene)).toEqual([]);
   });
 
   it("go to a host whole, and then as changes", () => {

@@ -64,6 +64,12 @@ export function decideAction(member: Member, logs: Logs): Decision {
     : decidePush(member, point);
 }
 
+/** True if the member's policy is from state that the control plane has lost, or if all are held. */
+export function isMemberHeld(member: Member, logs: Logs): boolean {
+  const decision = decideAction(member, logs);
+  return decision.kind === "silent" && decision.state === AgentState.HELD;
+}
+
 /**
  * Returns a text that changes whenever a condition changes that `decideAction` checks for all members.
  * While it stays the same, a synced member needs no new decision until its own record or head changes.

@@ -153,7 +153,7 @@ kernelSuite("an upgrade by the guide", () => {
         expect(await lab.json("history")).toMatchObject({ commits });
         await lab.synced(["hv"]);
         // The host takes the change. Its guests keep their rules, and nothing calls them current.
-        const held = await plane.spawn(apply, change(9001));
+        const held = await plane.spawn(["apply", "-f", "-", "--wait=10"], change(9001));
         expect(held.code, held.stdout + held.stderr).toBe(EXIT_CODES["not-converged"]);
         await lab.synced(["hv"]);
         const guests = (await plane.operator.statuses()).filter((each) => each.host === "hv");

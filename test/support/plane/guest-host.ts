@@ -52,6 +52,8 @@ export class GuestHost implements AsyncDisposable {
   readonly #running = new Map<string, string>();
   /** What is reported about a guest besides its address. */
   readonly #details = new Map<string, Partial<InventoryReport>>();
+  /** Every guest whose policy the agent has passed to its enforcer. */
+  readonly #applied = new Set<string>();
   #process:
     | { runtime: AgentRuntime; agent: AgentDriver; guests: MemoryGuests; bus?: Bus }
     | undefined;
@@ -75,6 +77,11 @@ export class GuestHost implements AsyncDisposable {
     });
     const backend = new release.MemoryGuestBackend();
     const enforcer = new release.TableEnforcer({ backend, source: "local" });
+    const apply = enforcer.apply.bind(enforcer);
+    enforcer.apply = (list, ...rest) => {
+      for (const id of list.guests.keys()) this.#applied.add(id);
+      return apply(list, ...rest);
+    };
     const guests = {
       backend,
       enforcer,
@@ -129,9 +136,9 @@ export class GuestHost implements AsyncDisposable {
     return this.#started.agent.guests;
   }
 
-  /** Returns those of `ids` whose policies the agent holds. */
-  held(...ids: readonly string[]): readonly string[] {
-    return ids.filter((id) => this.link?.policyOf(id) !== undefined);
+  /** The guests whose policies the agent holds, sorted. */
+  get held(): readonly string[] {
+    return [...this.#applied].filter((id) => this.link?.policyOf(id) !== undefined).sort();
   }
 
   /** Returns what the table does with an address. Undefined if the address is not bound. */

@@ -114,7 +114,7 @@ describe("guests on two hosts", { timeout: 180_000 }, () => {
     await Promise.all([admit("web", one), admit("db", two)]);
     await apply(5432);
     await until(databaseAllows, `${WEB}/32 on 5432`);
-    expect([one.held("db", "web"), two.held("db", "web")]).toEqual([["web"], ["db"]]);
+    expect([one.held, two.held]).toEqual([["web"], ["db"]]);
     await allSynced();
     const status = await ringwall(["status"]);
     expect(status).not.toMatch(/OFFLINE|PENDING|DEGRADED|\bagents\b/);
@@ -159,10 +159,10 @@ describe("guests on two hosts", { timeout: 180_000 }, () => {
     await two.setGuest("web", MOVED_WEB);
     await admit("web", two);
     await until(databaseAllows, `${MOVED_WEB}/32 on 5434`);
-    await until(() => two.held("db", "web"), ["db", "web"]);
+    await until(() => two.held, ["db", "web"]);
     expect(one.rulesOf(WEB)).toMatchObject({ mode: EnforcementMode.ENFORCED });
     await one.setGuest("web");
-    await until(() => one.held("db", "web"), []);
+    await until(() => one.held, []);
     await allSynced();
   });
 
@@ -186,7 +186,7 @@ describe("guests on two hosts", { timeout: 180_000 }, () => {
       await loseRemovedMarks(id);
       if (id === "replaced") {
         await one.setGuest(id);
-        await until(() => one.held(id), []);
+        await until(() => one.held, []);
         await one.setGuest(id, address);
       }
       await ringwall(["workload", "admit", id, "app=other", "--host", one.id]);
@@ -210,6 +210,6 @@ describe("guests on two hosts", { timeout: 180_000 }, () => {
       (text) => text.includes("db"),
     );
     expect(databaseAllows()).toMatch(/ on 5434$/);
-    expect(two.held("db", "web")).toEqual(["db", "web"]);
+    expect(two.held).toEqual(["db", "web"]);
   });
 });

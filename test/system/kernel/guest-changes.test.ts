@@ -249,7 +249,7 @@ kernelSuite("changes to the table of guests", () => {
       const tableWith = (...names: Name[]) => {
         const changing = ["10.9.0.1/32", ...peersOf(...names)];
         const policy = withOrdered(enforced([]), [
-          // The sets would be copied if one peer joined both the pass rule and the denial that it outranks.
+          // The sets would be copied if one peer joined both the pass rule and a later rule.
           ["in", "admin", "pass", "udp/80", [`10.9.1.${changing.length}/32`]],
           ["in", "admin", "deny", "udp/90", changing],
           ["in", "ordinary", "allow", "udp/80", changing],

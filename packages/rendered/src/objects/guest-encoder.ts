@@ -122,7 +122,7 @@ export class GuestEncoder {
     };
   }
 
-  /** Counts the guests of each body anew. Returns the bodies that are new, changed or unused, by name. */
+  /** Updates each body's count of guests. Returns the bodies that are new, changed or unused, by name. */
   #moveGuests(
     changed: readonly GuestToSend[],
     gone: readonly string[],
@@ -130,20 +130,20 @@ export class GuestEncoder {
     const left = gone.map((workload) => this.#forget(workload));
     const former = changed.map(({ workload }) => this.#guests.get(workload)?.body);
     for (const body of [...left, ...former]) if (body !== undefined) body.guests -= 1;
-    const homeless = changed.flatMap(({ policy }, at) => {
+    const unplaced = changed.flatMap(({ policy }, at) => {
       const known = this.#bodies.get(policy);
       if (known !== undefined) known.guests += 1;
       return known === undefined ? { policy, former: former[at] } : [];
     });
     const changes = new Map<string, WorkloadPolicy | undefined>();
     // A body that has lost all its guests gets the new policy of one of them.
-    for (const { policy, former: body } of homeless) {
+    for (const { policy, former: body } of unplaced) {
       if (body?.guests !== 0 || changes.has(body.name) || this.#bodies.has(policy)) continue;
       this.#bodies.delete(body.policy);
       this.#bodies.set(policy, Object.assign(body, { policy }));
       changes.set(body.name, policy);
     }
-    for (const { policy } of homeless) {
+    for (const { policy } of unplaced) {
       const body = this.#bodyOf(policy);
       body.guests += 1;
       changes.set(body.name, policy);

@@ -27,16 +27,16 @@ export function takeForeignClosing(
       continue;
     }
     const closes = mode === EnforcementMode.ENFORCED;
-    const isNews = hosted.closesForeign.get(workload) !== closes;
-    // A commit that is lost may have enforced the guest.
+    const isChanged = hosted.closesForeign.get(workload) !== closes;
+    // A lost commit may have enforced the guest.
     if (
-      isNews &&
+      isChanged &&
       !closes &&
       [hosted.link, ...hosted.members.values()].some((each) => isMemberHeld(each, logs))
     )
       continue;
     told.set(workload, closes);
-    if (isNews) (closes ? closing.closeForeign : closing.openForeign).push(workload);
+    if (isChanged) (closes ? closing.closeForeign : closing.openForeign).push(workload);
   }
   hosted.closesForeign = told;
   return closing;

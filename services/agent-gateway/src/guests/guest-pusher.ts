@@ -186,7 +186,7 @@ export class GuestPusher {
   #send(hosted: HostedGuests): void {
     const { context, logs, content, traces, handover } = this.#deps;
     const networks = logs.registry.guests.networksOf(hosted.link.agent.workload);
-    // A held host knows more about the fleet than the registry does.
+    // A held host may have newer networks and addresses than the registry.
     const mayTell = !isMemberHeld(hosted.link, logs);
     const hasNewNetworks = mayTell && networks !== hosted.networks;
     const closing = takeForeignClosing(hosted, logs, content.bodies, () =>

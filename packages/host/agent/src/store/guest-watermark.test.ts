@@ -44,9 +44,10 @@ const QUARANTINED = canonical(
 );
 const VISIBLE = body(80, [], EnforcementMode.VISIBILITY);
 const FIRST = stateWith(1n, { a: VISIBLE, b: VISIBLE });
-const ENFORCED = stateWith(2n, { a: body(80, ["10.0.0.1/32", "10.0.0.2/32"]) }, FIRST);
-const NARROWED = stateWith(3n, { a: body(80, ["10.0.0.1/32"]) }, ENFORCED);
-const ISOLATED = stateWith(4n, { a: QUARANTINED }, NARROWED);
+/** Above the version in the golden snapshot, which is 2. */
+const ENFORCED = stateWith(3n, { a: body(80, ["10.0.0.1/32", "10.0.0.2/32"]) }, FIRST);
+const NARROWED = stateWith(4n, { a: body(80, ["10.0.0.1/32"]) }, ENFORCED);
+const ISOLATED = stateWith(5n, { a: QUARANTINED }, NARROWED);
 const HISTORY = [FIRST, ENFORCED, NARROWED, ISOLATED];
 
 /** Stores the history up to `last`, and returns the files after each step. */
@@ -102,18 +103,15 @@ describe.each([
       expect(await outcomeOf(image, last)).toBe("closed");
     }
   });
-});
 
-it.each([NARROWED, ISOLATED])(
-  "closes a guest with an outdated snapshot, alone or beside its journal",
-  async (last) => {
+  it("is closed by an outdated snapshot, alone or beside its journal", async () => {
     await storeUpTo(last);
     const image = new Map([...snapshotIn("/state"), ...disk.afterKill()]);
     expect(await outcomeOf(image, last)).toBe("closed");
     image.delete(JOURNAL);
     expect(await outcomeOf(image, last)).toBe("closed");
-  },
-);
+  });
+});
 
 describe("the guests' watermark", () => {
   it.each([ENFORCED, ISOLATED])(

@@ -117,8 +117,9 @@ function areClaimsWithinLimits({ claims, total }: GuestClaims): boolean {
     total <= MOST.guestsPerHost &&
     claims.length <= MOST.guestsPerMessage &&
     claims.every(
-      ({ workload, instance, claim }) =>
+      ({ workload, instance, claim, inForce }) =>
         isIdWithinLimits(workload) &&
+        inForce.length <= MOST.digestBytes &&
         instance.length <= MOST.guestInstance &&
         (claim === undefined || isClaimWithinLimits(claim)),
     )

@@ -54,6 +54,7 @@ export class GuestAcks {
 
   /** Handles a GuestAck. It affects only the guests of the push in flight and the host's members. */
   handleAck(hosted: HostedGuests, ack: GuestAck): void {
+    hosted.decideOnClaims(true);
     this.#noteBindings(hosted, ack);
     this.#noteGaps(hosted, ack);
     this.#noteDrops(hosted, ack);
@@ -95,6 +96,8 @@ export class GuestAcks {
     const nowMs = context.moment().monotonicMs;
     const patienceMs = Math.max(MIN_PATIENCE_MS, context.heartbeatMs);
     const overdueMs = nowMs - context.stalls.extend(patienceMs, nowMs);
+    // The agent reports before its first heartbeat. If that was lost, a push makes it report again.
+    hosted.decideOnClaims(false);
     if (hosted.claimsDue > 0 && hosted.claimedMs < overdueMs) {
       downs.requestReconnectAll([link], "some claims for guests did not arrive");
     }
@@ -128,14 +131,12 @@ export class GuestAcks {
 
   #settle(hosted: HostedGuests, { builtAt }: PushInFlight, sent: SentHead, ack: PolicyAck): void {
     const { context, reconciler, events, guestMarks } = this.#deps;
-    const { guest, body, record, wideSets } = sent;
+    const { guest } = sent;
     const moment = context.moment();
     reconciler.recordOutcome(guest, guest.sync.handleAck(ack, moment));
     events.acked(guest.agent.workload, ack);
     if (ack.status === AckStatus.APPLIED) {
-      hosted.setOnHost(guest, body, wideSets);
-      guest.placement.delivered = record;
-      guest.placement.instance = record.instance;
+      hosted.setDelivered(guest, sent);
       if (guestMarks.of(hosted.link).noteApplied(guest, builtAt, moment.monotonicMs)) return;
     } else {
       if (ack.status === AckStatus.OUT_OF_STEP) hosted.setOnHost(guest, undefined);

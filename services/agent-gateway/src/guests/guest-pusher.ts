@@ -1,4 +1,4 @@
-import { type GuestToSend, setsByDigest } from "@ringwall/rendered";
+import { type GuestToSend, inForceDigest, setsByDigest } from "@ringwall/rendered";
 import { AgentState, EnforcementMode, memoize } from "@ringwall/wire";
 import { objectsOf } from "../content/body-objects.ts";
 import type { PolicyCaches } from "../content/policy-caches.ts";
@@ -117,6 +117,10 @@ export class GuestPusher {
       this.#retryWithNewSets(guest);
       const due = hosted.takesGuests ? reconciler.evaluate(guest) : undefined;
       const ready = due && this.#prepare(hosted, guest, due);
+      if (ready && hosted.trustsClaims !== false && isInForce(guest, ready)) {
+        this.#acceptClaim(hosted, guest, ready);
+        return;
+      }
       hosted.setReady(guest, ready);
       if (ready === undefined && this.#isLoading(guest, due)) hosted.loading.add(guest);
     } else if (
@@ -128,6 +132,21 @@ export class GuestPusher {
     } else {
       hosted.departed.delete(guest);
     }
+  }
+
+  /** Takes a guest's claim in place of a push and its acknowledgement. */
+  #acceptClaim(hosted: HostedGuests, guest: Guest, ready: ReadyHead): void {
+    if (hosted.trustsClaims === undefined) {
+      hosted.setReady(guest, undefined);
+      hosted.unconfirmed.add(guest);
+      return;
+    }
+    guest.placement.inForce = "";
+    guest.placement.sentSets = ready.wideSets;
+    guest.sync.confirm(ready.head);
+    hosted.setDelivered(guest, ready);
+    guest.status.touch();
+    this.#evaluate(hosted, guest);
   }
 
   /** A body that the host has refused is another one with other members. */
@@ -205,6 +224,7 @@ export class GuestPusher {
     );
     const heads = taken.map(([guest, head]) => this.#track(hosted, guest, head));
     for (const guest of gone) {
+      guest.placement.inForce = "";
       hosted.departed.delete(guest);
       hosted.unassigned.delete(guest.agent.workload);
       hosted.setOnHost(guest, undefined);
@@ -231,6 +251,7 @@ export class GuestPusher {
   #track(hosted: HostedGuests, guest: Guest, ready: ReadyHead): SentHead {
     const { head, body, record, inputs, wideSets, isWhole, enforces } = ready;
     hosted.setReady(guest, undefined);
+    guest.placement.inForce = "";
     guest.placement.sentInstance = record.instance;
     guest.placement.sentSets = wideSets;
     const kind = isWhole || guest.sync.has.version === 0 ? "snapshot" : "delta";
@@ -276,6 +297,22 @@ function takeForOnePush(ready: readonly Sendable[], { encoder }: HostedGuests): 
 
 const setsOf = memoize(setsByDigest);
 const addressesOf = memoize(({ addresses }: GuestRecord) => splitList(addresses));
+
+/**
+ * True if the guest's claim shows that a push of this head would change nothing on its host. After an
+ * acceptance it would: the host must stop claiming inputs of the former generation.
+ */
+function isInForce({ sync, placement }: Guest, ready: ReadyHead): boolean {
+  const { head, record, inputs, policy } = ready;
+  return (
+    placement.inForce !== "" &&
+    sync.has.epoch === head.epoch &&
+    sync.has.version === head.version &&
+    sync.inputs?.generation === inputs.generation &&
+    placement.instance === record.instance &&
+    placement.inForce === inForceDigest(policy, addressesOf(record))
+  );
+}
 
 function toSend([{ agent }, { head, record, inputs, policy }]: Sendable): GuestToSend {
   const { workload } = agent;

@@ -1,6 +1,6 @@
 import { create } from "@bufbuild/protobuf";
 import { copyString } from "@ringwall/streams";
-import { type GuestClaims, type Hello, HelloSchema, isWorkloadId } from "@ringwall/wire";
+import { type GuestClaims, type Hello, HelloSchema, isWorkloadId, toHex } from "@ringwall/wire";
 import type { BodyCache } from "../content/body-cache.ts";
 import type { GatewayContext } from "../context.ts";
 import type { Logs } from "../logs/logs.ts";
@@ -79,10 +79,11 @@ export class GuestTable {
     hosted.claimsDue -= expected.length;
     hosted.claimedMs = context.moment().monotonicMs;
     const host = hosted.link.agent.workload;
-    for (const { workload, claim = NO_CLAIM, instance } of expected) {
+    for (const { workload, claim = NO_CLAIM, instance, inForce } of expected) {
       const isRepeated = hosted.members.has(workload) || hosted.unassigned.has(workload);
       if (isRepeated || !isWorkloadId(workload)) continue;
       const guest = this.#create(hosted.link, workload, claim, instance);
+      guest.placement.inForce = toHex(inForce);
       if (guest.sync.has.version > 0 || guest.sync.enforces) logs.noteAgentPolicy(host);
       hosted.unassigned.set(guest.agent.workload, guest);
       hosted.dirty.add(guest);
@@ -207,6 +208,7 @@ export class GuestTable {
         instance,
         sentInstance: instance,
         claimed,
+        inForce: "",
         delivered: undefined,
         widened: undefined,
         onHost: undefined,

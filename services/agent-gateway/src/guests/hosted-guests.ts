@@ -21,8 +21,10 @@ export interface ReadyHead extends Cut {
   readonly isWhole: boolean;
 }
 
+type DeliveredHead = Pick<ReadyHead, "body" | "record" | "wideSets">;
+
 /** A guest's head in a push that was sent. */
-export interface SentHead extends Pick<ReadyHead, "body" | "record" | "wideSets"> {
+export interface SentHead extends DeliveredHead {
   readonly guest: Guest;
   readonly push: PendingPush;
 }
@@ -65,8 +67,15 @@ export class HostedGuests {
   claimsDue = 0;
   /** Monotonic time at which the last claims arrived. */
   claimedMs = 0;
+  /**
+   * Whether what the agent has claimed to be in force counts. It does once the agent has reported its guests'
+   * gaps in this session, which also shows that it has not taken another gateway's. Undefined until then.
+   */
+  trustsClaims: boolean | undefined;
+  /** Members that have claimed their heads, and wait for `trustsClaims`. */
+  readonly unconfirmed = new Set<Guest>();
   inFlight: PushInFlight | undefined;
-  /** The networks that the agent was sent last; undefined if it may lack them. */
+  /** The networks that the agent has claimed or was sent last; undefined if it may lack them. */
   networks: string | undefined;
   /** True once the agent has asked for the fleet's addresses. */
   wantsAddresses = false;
@@ -89,6 +98,7 @@ export class HostedGuests {
     this.link = link;
     this.#bodies = bodies;
     this.takesGuests = claims !== undefined;
+    this.networks = claims?.networks?.cidrs.join();
   }
 
   /** The guests that the registry assigns to this host, by id. Each has a row in STATUS. */
@@ -118,10 +128,26 @@ export class HostedGuests {
     this.loading.delete(guest);
   }
 
+  /** Settles `trustsClaims`. Only the first call counts. */
+  decideOnClaims(isTrusted: boolean): void {
+    if (this.trustsClaims !== undefined) return;
+    this.trustsClaims = isTrusted;
+    if (!isTrusted) this.networks = undefined;
+    for (const guest of this.unconfirmed) this.dirty.add(guest);
+    this.unconfirmed.clear();
+  }
+
   /** Sets a guest's head for the next push, or withdraws it. */
   setReady(guest: Guest, head: ReadyHead | undefined): void {
     if (head === undefined) this.#ready.delete(guest);
     else this.#ready.set(guest, head);
+  }
+
+  /** Records that the host has a head. */
+  setDelivered(guest: Guest, { body, record, wideSets }: DeliveredHead): void {
+    this.setOnHost(guest, body, wideSets);
+    guest.placement.delivered = record;
+    guest.placement.instance = record.instance;
   }
 
   /** Records which objects the host holds for a guest, and withdraws the guest's ready head. */

@@ -8,15 +8,14 @@ export interface GuestPlacement {
   instance: string;
   /** The instance of the last head sent, which the host may hold without having acknowledged it. */
   sentInstance: string;
-  /**
-   * The record of the last head that the host acknowledged in this session. Agents do not store
-   * addresses, so each session starts without one.
-   */
+  /** The record of the last head that the host acknowledged in this session, or was found to have. */
   delivered: GuestRecord | undefined;
   /** The record with the addresses that the guest has given up, while a peer may allow any of them. */
   widened: GuestRecord | undefined;
   /** Digest of the claimed body until that body is loaded or found missing; otherwise empty. */
   claimed: string;
+  /** `GuestClaim.inForce` in hex, until the guest is sent a head or is found to have it; otherwise empty. */
+  inForce: string;
   /** The objects that the host is known to hold for the guest. */
   onHost: BodyObjects | undefined;
   /** The wide sets that the host has acknowledged with `onHost`. */

@@ -151,6 +151,13 @@ export class SyncState {
     this.sent = push.head;
   }
 
+  /** Records that the agent has a head that was not pushed in this session. */
+  confirm(head: PolicyVersion): void {
+    this.has = head;
+    this.sent = head;
+    this.needsSnapshot = false;
+  }
+
   /** Sets a chunked push's sequence number to that of its last chunk, which the agent acknowledges. */
   sentLastChunk(nowMs: number): void {
     this.pending = this.pending.map((push) =>

@@ -131,6 +131,11 @@ export class GuestInstaller implements GuestsView {
     return this.#update !== undefined;
   }
 
+  /** True if a gateway has sent guests, and `latest` is installed and stored. */
+  get isAtRest(): boolean {
+    return !this.#isRestored && !this.isBusy && !this.isBehind;
+  }
+
   /** Returns the policy that may still be in force for a guest whose latest one is not. */
   previous(workload: string): GuestRecord | undefined {
     return this.#installed.guests.get(workload);

@@ -1,4 +1,5 @@
 import { create } from "@bufbuild/protobuf";
+import { inForceDigest } from "@ringwall/rendered";
 import {
   EnforcementMode,
   fromHex,
@@ -12,7 +13,7 @@ import {
 import { digestBytes } from "../digest.ts";
 import type { GuestStatus } from "../guests/guest.ts";
 import type { GuestInstaller, GuestRejection } from "../guests/guest-installer.ts";
-import { versionDigest } from "../guests/guest-record.ts";
+import { type GuestRecord, versionDigest } from "../guests/guest-record.ts";
 import { encodeUp, truncateDetail } from "./encode-up.ts";
 
 /** Limits of session.proto: claims in all, and in one message. */
@@ -58,7 +59,8 @@ export function claimGuests(
       claim.refusedDigests = [digestBytes(refusal.digest)];
       if (details++ < MAX_FULL_DETAILS) claim.refusedDetail = truncateDetail(refusal.detail);
     }
-    return { workload, claim, instance: record?.instance ?? "" };
+    const inForce = record && claimInForce(installer, record);
+    return { workload, claim, instance: record?.instance ?? "", ...(inForce && { inForce }) };
   });
   const total = claims.length > CLAIMS_PER_MESSAGE ? claims.length : 0;
   const messages = [
@@ -67,12 +69,21 @@ export function claimGuests(
       total,
       takesObjects: true,
       takesNodeRoutes: true,
+      ...(installer.isAtRest && { networks: { cidrs: [...latest.networks] } }),
     }),
   ];
   while (claims.length > 0) {
     messages.push(create(GuestClaimsSchema, { claims: claims.splice(0, CLAIMS_PER_MESSAGE) }));
   }
   return messages;
+}
+
+/** Only addresses show that a gateway has sent the guest: neither a restored nor a departed one has any. */
+function claimInForce(installer: GuestInstaller, guest: GuestRecord): Uint8Array | undefined {
+  const { workload, body, addresses } = guest;
+  if (!installer.isAtRest || addresses.length === 0 || installer.refusals.has(workload))
+    return undefined;
+  return installer.isSettled(guest) ? fromHex(inForceDigest(body.policy, addresses)) : undefined;
 }
 
 /** Encodes a GuestAck. `seq` is 0 if it answers no push. */

@@ -1,7 +1,8 @@
 import { CLOCK_SKEW_MS, isBelow } from "@ringwall/streams";
+import type { Inputs } from "@ringwall/wire";
 import type { GuestRecord } from "../logs/guest-index.ts";
 import type { Logs } from "../logs/logs.ts";
-import type { Guest } from "../session/session.ts";
+import type { Guest, Session } from "../session/session.ts";
 
 /**
  * Returns why the guest's head cannot be attributed to its registered instance; empty if it can. A
@@ -54,7 +55,8 @@ export function hasDeparted(guest: Guest, logs: Logs): boolean {
   if (placement.hasLeft || hasMovedSince(guest, logs)) return true;
   const { inputs } = sync;
   const { generation, head } = logs.config;
-  if (head === undefined || !(logs.hasInputs(inputs) || isOverruled(guest, logs))) return false;
+  if (head === undefined || !(logs.hasInputs(inputs) || isOverruled(inputs, link, logs)))
+    return false;
   if (inputs?.generation === generation && !logs.hasReadRegistry(inputs.registryRevision)) {
     return false;
   }
@@ -83,13 +85,13 @@ function hasMovedSince({ agent, link, sync }: Guest, logs: Logs): boolean {
 }
 
 /**
- * True if the guest's policy predates an acceptance that has released its host. An acceptance names
+ * True if a guest's `inputs` predate an acceptance that has released its host. An acceptance names
  * the lost commits that STATUS lists, and a guest that has left its host has no row there.
  */
-function isOverruled({ link, sync }: Guest, logs: Logs): boolean {
+export function isOverruled(inputs: Inputs | undefined, link: Session, logs: Logs): boolean {
   const hostInputs = link.sync.inputs;
   const isHostReleased = hostInputs !== undefined && logs.hasInputs(hostInputs);
-  return isHostReleased && (sync.inputs?.generation ?? 0n) < logs.config.generation;
+  return isHostReleased && (inputs?.generation ?? 0n) < logs.config.generation;
 }
 
 /**

@@ -1,5 +1,5 @@
 import { create } from "@bufbuild/protobuf";
-import { copyString } from "@ringwall/streams";
+import { copyInputs, copyString } from "@ringwall/streams";
 import { type GuestClaims, type Hello, HelloSchema, isWorkloadId, toHex } from "@ringwall/wire";
 import type { BodyCache } from "../content/body-cache.ts";
 import type { GatewayContext } from "../context.ts";
@@ -79,10 +79,14 @@ export class GuestTable {
     hosted.claimsDue -= expected.length;
     hosted.claimedMs = context.moment().monotonicMs;
     const host = hosted.link.agent.workload;
-    for (const { workload, claim = NO_CLAIM, instance, inForce } of expected) {
+    for (const { workload, claim, instance, closingInputs, inForce } of expected) {
       const isRepeated = hosted.members.has(workload) || hosted.unassigned.has(workload);
       if (isRepeated || !isWorkloadId(workload)) continue;
-      const guest = this.#create(hosted.link, workload, claim, instance);
+      if (closingInputs !== undefined) {
+        hosted.link.sync.setClosing(copyString(workload), copyInputs(closingInputs));
+        if (claim === undefined) continue;
+      }
+      const guest = this.#create(hosted.link, workload, claim ?? NO_CLAIM, instance);
       guest.placement.inForce = toHex(inForce);
       if (guest.sync.has.version > 0 || guest.sync.enforces) logs.noteAgentPolicy(host);
       hosted.unassigned.set(guest.agent.workload, guest);

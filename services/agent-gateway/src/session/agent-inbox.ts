@@ -207,8 +207,9 @@ export class AgentInbox {
     });
     if (hello.inventory !== undefined) reports.add(session, hello.inventory);
     outbox.count("ringwall_sessions_opened_total");
-    reconciler.reconcile(session);
+    // The host's claims for guests can hold the host itself.
     guests.open(session, hello.guests);
+    reconciler.reconcile(session);
     this.#checkRegistration(session);
   }
 

@@ -1,20 +1,24 @@
 import { CLAIM_LIMIT, isBelow, predatesAcceptance, sameTakeover } from "@ringwall/streams";
-import { AgentState, StatusReason } from "@ringwall/wire";
-import { hasRecord, whyNotForInstance } from "../guests/guest-decision.ts";
+import { AgentState, type Inputs, StatusReason } from "@ringwall/wire";
+import { hasRecord, isOverruled, whyNotForInstance } from "../guests/guest-decision.ts";
 import { hasWideSets } from "../guests/wide-delivery.ts";
 import type { Logs } from "../logs/logs.ts";
-import type { Member } from "./session.ts";
+import type { Member, Session } from "./session.ts";
 import { isSame, type PolicyVersion, type SyncState } from "./sync-state.ts";
+
+/** Send nothing, and show this state and reason in STATUS. */
+interface Silence {
+  readonly kind: "silent";
+  readonly state: AgentState;
+  readonly detail: string;
+  readonly reason: StatusReason;
+  /** See `WorkloadStatus.closingInputs`. */
+  readonly closingInputs?: Inputs;
+}
 
 /** The next action for a member. */
 export type Decision =
-  /** Send nothing, and show this state and reason in STATUS. */
-  | {
-      readonly kind: "silent";
-      readonly state: AgentState;
-      readonly detail: string;
-      readonly reason: StatusReason;
-    }
+  | Silence
   /** The agent has the head, the workload's newest version. */
   | { readonly kind: "synced" }
   /** The version that the agent reports contradicts the log. */
@@ -39,7 +43,7 @@ export function decideAction(member: Member, logs: Logs): Decision {
   }
   if (head === undefined || versions.waiting.has(workload))
     return withhold(AgentState.PENDING, "not rendered yet");
-  const ground = checkLog(member, logs, head.version);
+  const ground = checkLog(member, logs, head.version) ?? checkClosings(member, logs);
   if (ground !== undefined) return ground;
   const point = { epoch: versions.epoch, version: head.version, digest: head.digest };
   const hasHeadRecord = member.link === undefined || hasRecord(member, logs);
@@ -71,6 +75,37 @@ export function isMemberHeld(member: Member, logs: Logs): boolean {
 }
 
 /**
+ * Returns why the head of a guest must not end or replace a host's closing of it; undefined if it may.
+ * The closing's inputs pass the same checks as those of a policy.
+ */
+export function checkClosing(link: Session, guest: string, logs: Logs): Silence | undefined {
+  const inputs = link.sync.closings.get(guest);
+  if (inputs === undefined) return undefined;
+  const lost = isOverruled(inputs, link, logs) ? undefined : checkHistory(inputs, logs);
+  const doubt = lost ?? checkAgainstLog(inputs, logs);
+  if (doubt?.state === AgentState.HELD) {
+    const detail = `${doubt.detail}; ${guest} stays closed on ${link.agent.workload}`;
+    return { ...doubt, detail, closingInputs: inputs };
+  }
+  const { versions } = logs;
+  const isRendered =
+    versions.blocked === "" && !logs.isOverruled && !isBelow(versions.reachedBy(guest), inputs);
+  return doubt ?? (isRendered ? undefined : withhold(AgentState.PENDING, "not rendered yet"));
+}
+
+/** A host is held by any of its closings. A guest waits for its own, which its first policy would end. */
+function checkClosings(member: Member, logs: Logs): Silence | undefined {
+  const { agent, link, sync } = member;
+  if (link !== undefined)
+    return sync.has.version === 0 ? checkClosing(link, agent.workload, logs) : undefined;
+  for (const guest of sync.closings.keys()) {
+    const doubt = checkClosing(member, guest, logs);
+    if (doubt?.state === AgentState.HELD) return doubt;
+  }
+  return undefined;
+}
+
+/**
  * Returns a text that changes whenever a condition changes that `decideAction` checks for all members.
  * While it stays the same, a synced member needs no new decision until its own record or head changes.
  */
@@ -96,26 +131,33 @@ function admitCommand({ workload, key }: Member["agent"]): string {
   return `ringwall workload admit ${workload} --key ${key}`;
 }
 
+/** Holds an agent whose inputs CONFIG or REGISTRY has lost. */
+function checkHistory(inputs: Inputs | undefined, logs: Logs): Silence | undefined {
+  // Fast path: nearly all agents' inputs are known, and need neither of the next two checks.
+  if (inputs === undefined || logs.hasInputs(inputs)) return undefined;
+  if (inputs.configSequence > 0n && !logs.config.has(inputs)) {
+    return withhold(
+      AgentState.HELD,
+      `agent has commit ${inputs.configSequence}, which CONFIG does not have`,
+    );
+  }
+  if (logs.verifyRegistry(inputs) === "lost") {
+    return withhold(
+      AgentState.HELD,
+      `agent has revision ${inputs.registryRevision} of another REGISTRY; restore it, or accept the state`,
+    );
+  }
+  return undefined;
+}
+
 function checkWorkload(
   member: Member,
   logs: Logs,
   headDigest: string | undefined,
 ): Decision | undefined {
   const { agent, sync } = member;
-  // Fast path: nearly all agents' inputs are known, and need neither of the next two checks.
-  const inputs = logs.hasInputs(sync.inputs) ? undefined : sync.inputs;
-  if (inputs !== undefined && inputs.configSequence > 0n && !logs.config.has(inputs)) {
-    return withhold(
-      AgentState.HELD,
-      `agent has commit ${inputs.configSequence}, which CONFIG does not have`,
-    );
-  }
-  if (inputs !== undefined && logs.verifyRegistry(inputs) === "lost") {
-    return withhold(
-      AgentState.HELD,
-      `agent has revision ${inputs.registryRevision} of another REGISTRY; restore it, or accept the state`,
-    );
-  }
+  const lost = checkHistory(sync.inputs, logs);
+  if (lost !== undefined) return lost;
   if (headDigest === "" || (headDigest === undefined && wasForgotten(member, logs))) {
     return withhold(AgentState.REMOVED, "workload was removed; its agent keeps its last policy");
   }
@@ -149,6 +191,12 @@ function checkLog(member: Member, logs: Logs, headVersion: number): Decision | u
       `agent reports policy version ${has.version}, more than ${CLAIM_LIMIT} above the latest (${headVersion})`,
     );
   }
+  return checkAgainstLog(inputs, logs);
+}
+
+/** Checks that VERSIONS is from this control plane's state, and has reached an agent's inputs. */
+function checkAgainstLog(inputs: Inputs | undefined, logs: Logs): Silence | undefined {
+  const log = logs.versions;
   if (isBelow(log.inputs, inputs)) {
     return withhold(
       AgentState.HELD,
@@ -212,6 +260,6 @@ function withhold(
   state: AgentState,
   detail: string,
   reason: StatusReason = StatusReason.OTHER,
-): Decision {
+): Silence {
   return { kind: "silent", state, detail, reason };
 }

@@ -135,6 +135,7 @@ export class Reconciler {
     const { sync, status } = member;
     const decision = decideAction(member, logs);
     this.#blocked.delete(member);
+    status.setClosingInputs(decision.kind === "silent" ? decision.closingInputs : undefined);
     switch (decision.kind) {
       case "silent":
         if (sync.pending.length === 0 && decision.state !== AgentState.DEGRADED) {

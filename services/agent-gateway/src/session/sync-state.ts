@@ -67,6 +67,7 @@ type SyncStart = Pick<
 };
 
 const NO_PUSHES: readonly PendingPush[] = [];
+const NO_CLOSINGS: ReadonlyMap<string, Inputs> = new Map();
 const NOTHING: PushOutcome = { dropped: NO_PUSHES, counters: [] };
 
 /**
@@ -98,6 +99,7 @@ export class SyncState {
   lastError: string;
   /** Wall-clock time at which a push was last acknowledged. */
   ackedUnixMs = 0;
+  #closings: Map<string, Inputs> | undefined;
   #isCommitUnknown: boolean;
   /** If the host's commit is unknown: the newest commit at the first `enforcedAt` call. */
   #lostSince: CommitPosition | undefined;
@@ -128,6 +130,17 @@ export class SyncState {
       if (enforces && isLaterCommit(inputs, at)) at = inputs;
     }
     return at;
+  }
+
+  /** The guests of other hosts that a host has closed, each with the inputs at which it was enforced. */
+  get closings(): ReadonlyMap<string, Inputs> {
+    return this.#closings ?? NO_CLOSINGS;
+  }
+
+  /** Records a closing that the agent has claimed or was sent, or with undefined, its end. */
+  setClosing(guest: string, inputs: Inputs | undefined): void {
+    if (inputs === undefined) this.#closings?.delete(guest);
+    else this.#closings = (this.#closings ?? new Map<string, Inputs>()).set(guest, inputs);
   }
 
   /** True while a chunked snapshot is being sent. */

@@ -64,6 +64,7 @@ export function statusOf(member: Member, gateway: string, heads: HeadLookup): Wo
     schemaLevel: agent.profile.schemaLevel,
     host: link?.agent.workload ?? "",
     inputs: sync.inputs,
+    closingInputs: status.closingInputs,
     guestGaps: [...status.guestGaps],
     foreignGuests: status.foreignGuests,
     sourceDrops: [...status.sourceDrops],

@@ -4,6 +4,7 @@ import {
   encodeReason,
   type GuestGap,
   type Heartbeat,
+  type Inputs,
   isSameContainerNotes,
   isSameGuestGaps,
   isSameSourceDrops,
@@ -64,6 +65,8 @@ export class SessionStatus {
   #requiresPlugin = false;
   /** The guests of other hosts that a host lists, by id. */
   #foreignGuests: Map<string, GuestGap> | undefined;
+  /** See `WorkloadStatus.closingInputs`. */
+  closingInputs: Inputs | undefined;
   /** True if the policy that the host has for a guest belongs to an earlier instance. */
   hasOutdatedInstance = false;
   driftCount = 0n;
@@ -203,6 +206,12 @@ export class SessionStatus {
     else this.#foreignGuests.set(guest, listing);
     this.touch();
     return true;
+  }
+
+  setClosingInputs(inputs: Inputs | undefined): void {
+    if (this.closingInputs === inputs) return;
+    this.closingInputs = inputs;
+    this.touch();
   }
 
   setOutdatedInstance(isOutdated: boolean): void {

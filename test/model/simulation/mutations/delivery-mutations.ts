@@ -37,8 +37,8 @@ export const DELIVERY: readonly Mutation[] = [
       },
       {
         file: `${GATEWAY}/session/decision.ts`,
-        find: "inputs !== undefined && inputs.configSequence > 0n && !logs.config.has(inputs)",
-        replace: "inputs !== undefined && inputs.configSequence < 0n",
+        find: "inputs.configSequence > 0n && !logs.config.has(inputs)",
+        replace: "inputs.configSequence < 0n",
       },
     ],
   },

@@ -14,7 +14,8 @@ import { type GuestRecord, type GuestState, staleGuestReason } from "./guest-rec
 
 /** A push whose objects have been put together. */
 export interface DecodedPush
-  extends Pick<GuestPush, "gone" | "networks" | "closeForeign" | "openForeign" | "fleetAddresses"> {
+  extends Pick<GuestPush, "gone" | "networks" | "fleetAddresses">,
+    Pick<GuestPush, "closeForeign" | "closingInputs" | "openForeign"> {
   /** Those of its heads and advances. */
   readonly guests: readonly ReceivedGuest[];
 }

@@ -1,6 +1,7 @@
 import type { Result } from "@ringwall/basics";
 import { changeFleetAddresses, type FleetAddresses } from "@ringwall/guest-tables";
 import type { GuestDecoder, ReceivedGuest } from "@ringwall/rendered";
+import { copyInputs } from "@ringwall/streams";
 import { AckStatus, type BodyDigest, type GuestPush } from "@ringwall/wire";
 import { describeFault, type HostFault } from "../host-fault.ts";
 import type { StoredGuests } from "../store/guest-store.ts";
@@ -11,6 +12,7 @@ import type {
   SaveGuestsEffect,
 } from "./guest-effects.ts";
 import {
+  type Closings,
   type GuestRecord,
   type GuestState,
   hasStandIn,
@@ -77,7 +79,7 @@ interface Update {
  *   when a gateway sends a valid head or withdraws a guest.
  * - `#isLost` is true if the store has lost its list of guests. It ends when a gateway sends a
  *   guest, and nothing is saved before that.
- * - `#closedForeign` lists the enforced guests of other hosts that must be closed here.
+ * - `#closings` lists the enforced guests of other hosts that must be closed here.
  * - `#fleet` has the addresses of the other workloads, once a gateway has sent them.
  *
  * A head is acknowledged as applied only once it is installed and saved. One refused body does not
@@ -99,7 +101,7 @@ export class GuestInstaller implements GuestsView {
   #hasInstalled = false;
   /** The guests that were last both installed and stored by this process. */
   #settled = NO_GUESTS;
-  #closedForeign: ReadonlySet<string>;
+  #closings: Closings;
   #fleet: FleetAddresses | undefined;
   #isRestored = true;
   #isLost: boolean;
@@ -109,11 +111,15 @@ export class GuestInstaller implements GuestsView {
     this.#latest = stored.latest;
     this.#installed = stored.saved;
     this.#isLost = stored.isLost;
-    this.#closedForeign = stored.latest.closedForeign ?? new Set();
+    this.#closings = stored.latest.closings ?? new Map();
   }
 
   get latest(): GuestState {
     return this.#latest;
+  }
+
+  get closings(): Closings {
+    return this.#closings;
   }
 
   get inForce(): GuestState {
@@ -188,10 +194,12 @@ export class GuestInstaller implements GuestsView {
       }
       for (const workload of push.gone) this.refusals.delete(workload);
       this.#latest = state;
-      const closed = [...this.#closedForeign, ...push.closeForeign];
+      const added = push.closeForeign.map(
+        (id, at) => [id, copyInputs(push.closingInputs[at])] as const,
+      );
       const isOver = (id: string) =>
         push.openForeign.includes(id) || state.guests.get(id)?.isDeparted === false;
-      this.#closedForeign = new Set(closed.filter((id) => !isOver(id)));
+      this.#closings = new Map([...this.#closings, ...added].filter(([id]) => !isOver(id)));
       if (push.fleetAddresses) this.#fleet = changeFleetAddresses(this.#fleet, push.fleetAddresses);
       // A gateway that withholds every policy sends no addresses either.
       this.#isRestored &&= push.guests.length === rejected.size && push.gone.length === 0;
@@ -213,8 +221,8 @@ export class GuestInstaller implements GuestsView {
     }
     // Storing an empty list would hide the loss from the next process.
     if (this.#isLost) return this.#finish(undefined);
-    const closedForeign = this.#closedForeign;
-    const state = closedForeign.size === 0 ? this.#latest : { ...this.#latest, closedForeign };
+    const closings = this.#closings;
+    const state = closings.size === 0 ? this.#latest : { ...this.#latest, closings };
     return { kind: "save-guests", state };
   }
 
@@ -238,7 +246,7 @@ export class GuestInstaller implements GuestsView {
       isRestored,
       isLost,
       lost,
-      closedForeign: this.#closedForeign,
+      closedForeign: new Set(this.#closings.keys()),
       ...(this.#fleet && { fleet: this.#fleet }),
     };
   }

@@ -17,12 +17,15 @@ export interface GuestRecord extends Guest, Omit<PolicyPosition, "digest"> {
   readonly isDeparted: boolean;
 }
 
+/** The guests of `GuestList.closedForeign`, each with the inputs at which it was enforced, if known. */
+export type Closings = ReadonlyMap<string, Inputs | undefined>;
+
 /** A host's guests, by workload id. */
 export interface GuestState {
   readonly guests: ReadonlyMap<string, GuestRecord>;
   readonly networks: readonly string[];
-  /** See `GuestList.closedForeign`. Only the state that is saved or loaded has it, and only if there are any. */
-  readonly closedForeign?: ReadonlySet<string>;
+  /** Only the state that is saved or loaded has them, and only if there are any. */
+  readonly closings?: Closings;
 }
 
 export const NO_GUESTS: GuestState = { guests: new Map(), networks: [] };

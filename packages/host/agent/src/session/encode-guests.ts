@@ -36,17 +36,21 @@ export function claimGuests(
   installer: GuestInstaller,
   retriesRefused: boolean,
 ): readonly GuestClaims[] {
-  const { latest, refusals } = installer;
+  const { latest, refusals, closings } = installer;
   const enforces = (workload: string) => installer.enforces(workload);
-  // Enforced guests come first, because only its claim protects a guest from being weakened.
-  const workloads = [...new Set([...latest.guests.keys(), ...refusals.keys()])]
-    .sort((a, b) => Number(enforces(b)) - Number(enforces(a)))
+  const closed = [...closings].flatMap(([workload, inputs]) => (inputs ? workload : []));
+  // Enforced and closed guests come first, because only its claim protects a guest from being weakened.
+  const rank = (workload: string): number => Number(enforces(workload) || closings.has(workload));
+  const workloads = [...new Set([...closed, ...latest.guests.keys(), ...refusals.keys()])]
+    .sort((a, b) => rank(b) - rank(a))
     .slice(0, MAX_CLAIMS);
   let details = 0;
   const claims = workloads.map((workload) => {
     const claim = create(HelloSchema, { retriesRefused });
     const record = latest.guests.get(workload);
     const refusal = refusals.get(workload);
+    const closingInputs = closings.get(workload);
+    if (record === undefined && refusal === undefined) return { workload, closingInputs };
     if (record !== undefined) {
       claim.epoch = record.epoch;
       claim.appliedVersion = record.version;
@@ -59,8 +63,8 @@ export function claimGuests(
       claim.refusedDigests = [digestBytes(refusal.digest)];
       if (details++ < MAX_FULL_DETAILS) claim.refusedDetail = truncateDetail(refusal.detail);
     }
-    const inForce = record && claimInForce(installer, record);
-    return { workload, claim, instance: record?.instance ?? "", ...(inForce && { inForce }) };
+    const [instance, inForce] = [record?.instance ?? "", record && claimInForce(installer, record)];
+    return { workload, claim, instance, closingInputs, ...(inForce && { inForce }) };
   });
   const total = claims.length > CLAIMS_PER_MESSAGE ? claims.length : 0;
   const messages = [

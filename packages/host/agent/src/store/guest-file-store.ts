@@ -9,13 +9,13 @@ import {
   staleGuestReason,
 } from "../guests/guest-record.ts";
 import { describeLostPolicies } from "../guests/lost-policies.ts";
+import { decodeClosings, encodeClosings } from "./closings-file.ts";
 import { GuestDirectory } from "./guest-directory.ts";
 import type { GuestStore, StoredGuests } from "./guest-store.ts";
 import { findLostGuests, GuestWatermark, reaches } from "./guest-watermark.ts";
 
 const SUBDIRECTORY = "guests";
 const WATERMARK = "guests.watermark";
-/** `GuestState.closedForeign`, with one id on each line. */
 const FOREIGN = "guests.foreign";
 
 /**
@@ -73,11 +73,11 @@ export class GuestFileStore implements GuestStore {
       return floor !== undefined && !reaches(installed?.guests.get(workload), floor);
     });
     const text = await readFile(join(this.#directory, FOREIGN), "utf8").catch(() => "");
-    const closedForeign = new Set(text.split("\n").filter(Boolean));
-    this.#hasForeign = closedForeign.size > 0;
+    const closings = decodeClosings(text);
+    this.#hasForeign = closings.size > 0;
     return {
       saved: withGuests(installed ?? latest, outdated),
-      latest: this.#hasForeign ? { ...latest, closedForeign } : latest,
+      latest: this.#hasForeign ? { ...latest, closings } : latest,
       isLost,
       faults,
     };
@@ -108,9 +108,9 @@ export class GuestFileStore implements GuestStore {
     await this.#watermark.lowerTo(state);
     await this.#disk.save(state);
     await this.#watermark.raiseTo(state);
-    const foreign = [...(state.closedForeign ?? [])];
-    this.#hasForeign ||= foreign.length > 0;
-    if (this.#hasForeign) await this.#foreign.write(foreign.join("\n"));
+    const foreign = encodeClosings(state.closings ?? new Map());
+    this.#hasForeign ||= foreign !== "";
+    if (this.#hasForeign) await this.#foreign.write(foreign);
   }
 
   async #write(

@@ -54,10 +54,11 @@ function decodeRanges({ guests }: GuestMark): TicketRange[] {
   }
 }
 
-/** Returns the inputs of the policies that a page of STATUS names, in its rows and in its marks. */
+/** Returns the inputs of the policies and closings that a page of STATUS names, in its rows and in its marks. */
 export function inputsOnPage({ workloads, marks }: StatusPage): Inputs[] {
   return [
     ...workloads.flatMap(({ inputs }) => inputs ?? []),
+    ...workloads.flatMap(({ closingInputs }) => closingInputs ?? []),
     ...workloads.flatMap(({ guestMark }) => guestMark?.inputs ?? []),
     ...marks.flatMap(({ inputs }) => inputs),
   ];

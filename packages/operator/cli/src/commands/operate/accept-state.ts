@@ -85,7 +85,7 @@ async function acceptState(session: Session, options: AcceptStateOptions): Promi
 /** Returns the agents' inputs with the highest registry revision for each commit. */
 function inputsByCommit(held: readonly WorkloadStatus[]): Inputs[] {
   const ascending = held
-    .flatMap(({ inputs }) => inputs ?? [])
+    .flatMap(({ inputs, closingInputs }) => closingInputs ?? inputs ?? [])
     .sort((a, b) => Number(a.registryRevision - b.registryRevision));
   const byCommit = new Map(ascending.map((inputs) => [toHex(inputs.commitId), inputs]));
   return [...byCommit.values()].slice(-MAX_HELD_INPUTS);

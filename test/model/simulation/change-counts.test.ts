@@ -1,14 +1,18 @@
 // Holds the cost of changes, from the operator's request to the hosts' disks. Everything runs in
 // virtual time, so the counts do not depend on the machine. `npm run bench counts` prints them.
+import { fromBinary } from "@bufbuild/protobuf";
 import { WIDE_SETS_ID } from "@ringwall/rendered";
+import { type ConvergenceResponse, ConvergenceResponseSchema } from "@ringwall/wire";
 import { beforeAll, describe, expect, it } from "vitest";
 import { countChanges } from "../../support/counts/count-changes.ts";
+import type { CountedChange } from "../../support/counts/counted-estate.ts";
 import { followedEstate } from "../../support/counts/followed-estate.ts";
 import { hostEstate } from "../../support/counts/host-estate.ts";
 import { peerEstate, wideEstate } from "../../support/counts/ring-estates.ts";
 import { routeEstate } from "../../support/counts/route-estate.ts";
-import { simulateFleet } from "../../support/counts/simulated-fleet.ts";
+import { SimulatedFleet, simulateFleet } from "../../support/counts/simulated-fleet.ts";
 import type { Tally } from "../../support/counts/tally.ts";
+import { rule, ruleset } from "../../support/ring.ts";
 
 const HOSTS = 10;
 const KIB = 1024;
@@ -173,10 +177,52 @@ describe("an endpoint that leaves a Service", () => {
 describe("with 10,000 pods on 100 nodes", () => {
   const estate = followedEstate(100, 100);
   const nodes = estate.hosts.map(({ id }) => id);
+  const admitters = estate.guests.filter(({ labels }) => labels.app === "app-500");
+  const moved = estate.guests.filter(({ labels }) => labels.app === "app-501").slice(0, 3);
+  let fleet: SimulatedFleet;
   let changes: ReadonlyMap<string, Tally>;
+  let convergence: ConvergenceResponse;
+
+  const admission = ruleset("pair", { app: ["app-500"] }, [
+    rule("in", [{ workloads: { app: ["app-501"] } }], 443),
+  ]);
+  const restart: CountedChange = {
+    setup: { affected: 10, make: (operator) => operator.commit([admission], "a narrow rule") },
+    affected: 13,
+    async make(operator) {
+      fleet.restart();
+      await fleet.run(1000);
+      await operator.reportAll(moved.map((pod, at) => ({ ...pod, addresses: [`10.9.0.${at}`] })));
+      // Each agent notices within this time that its gateway is gone.
+      await fleet.run(60_000);
+      const answer = fleet.bus.request(fleet.bus.names.api("status.convergence"), new Uint8Array());
+      await fleet.until("the status", () => answer.payload !== undefined);
+      convergence = fromBinary(ConvergenceResponseSchema, answer.payload);
+    },
+  };
+
   beforeAll(async () => {
-    changes = await countChanges(estate, simulateFleet);
+    const all = new Map(estate.changes).set("restart", restart);
+    changes = await countChanges({ ...estate, changes: all }, async (directory) => {
+      fleet = new SimulatedFleet(directory, estate);
+      return fleet;
+    });
   }, 900_000);
+
+  it("a restart during which three pods change stores and pushes only what follows from them", () => {
+    const tally = changes.get("restart");
+    const reached = [...tally.hosts].filter(([, { guests, fsyncs }]) => guests + fsyncs > 0);
+    const concerned = new Set([...admitters, ...moved].map(({ host }) => host));
+    expect(convergence).toMatchObject({ converged: true, acked: 10_101 });
+    expect(new Set(tally.versions)).toEqual(new Set(admitters.map(({ id }) => id)));
+    expect(new Set(reached.map(([host]) => host))).toEqual(concerned);
+    expect(tally.guests).toBe(13);
+    // The wide sets and their list, and a body and its set for each render.
+    expect(tally.streams.get("CONTENT").records).toBeLessThanOrEqual(2 + 3 * 2);
+    expect(tally.streams.get("RENDERED").bytes).toBeLessThan(2 * KIB);
+    // Each partition's owner, and the three.
+    expect(tally.streams.get("REGISTRY").records).toBeLessThanOrEqual(64 + 3);
+  });
 
   it("an endpoint of a route for all gives each node a version, and no caller", () => {
     const tally = changes.get("endpoint");

@@ -28,6 +28,7 @@ import type { Tally } from "./tally.ts";
 
 /** Times are virtual. */
 const POLL_INTERVAL_MS = 20;
+const RESTART_MS = 100;
 const DEADLINE_MS = 120_000;
 
 /** Starts a fleet in virtual time. */
@@ -80,6 +81,14 @@ export class SimulatedFleet implements CountedFleet {
         bus.subscribe(subject, ({ payload }) => this.#callAgent(() => take(payload))),
       onReconnect: () => undefined,
     });
+  }
+
+  /** Kills the services, restarts the server, and starts them again. The agents keep running. */
+  restart(): void {
+    const services = [...this.bus.actors.values()];
+    for (const service of services) service.crash();
+    this.bus.restartServer();
+    for (const service of services) this.bus.after(RESTART_MS, () => service.start());
   }
 
   async until(what: string, holds: () => boolean): Promise<void> {

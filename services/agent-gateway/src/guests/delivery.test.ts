@@ -192,7 +192,7 @@ describe("a guest that is not applied", () => {
 describe("claims for guests", () => {
   const SIMULATING = canonical({ ...A, mode: EnforcementMode.SIMULATION });
 
-  it("spare the sets that the host holds, but every head is sent again", () => {
+  it("spare the sets that the host holds, also if its agent has lost the addresses", () => {
     const scene = syncedGuests(TEN, ["pod-0"], { addresses: "10.244.0.2" });
     scene.hello({ claims: [{ workload: "pod-0", claim: claim(TEN, 1) }] });
     expect(scene.pushes()).toMatchObject([

@@ -100,7 +100,8 @@ export class Hypervisors extends Lab {
     await mkdir(this.file("page"));
     await writeFile(this.file("page/index.html"), "served\n");
     const outside = await this.addHost("outside", { addresses: [`${OUTSIDE}/16`] });
-    await outside.sh(`busybox httpd -h ${this.file("page")}`);
+    // It is the hosts' gateway, also to NATS.
+    await outside.sh(`sysctl -qw net.ipv4.ip_forward=1; busybox httpd -h ${this.file("page")}`);
     for (const number of [1, 2]) {
       const address = `10.1.0.${10 + number}`;
       const options = { addresses: [`${address}/16`], labels: "role=hv", hasGuests: true };

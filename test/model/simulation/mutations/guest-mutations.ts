@@ -89,6 +89,18 @@ export const GUEST: readonly Mutation[] = [
     ],
   },
   {
+    name: "trust-an-outdated-claim",
+    description: "the gateway sends no guest that its host claims to be in force, whatever it has",
+    firstSeed: FIRST_GUEST_SEED,
+    patches: [
+      {
+        file: "agent-gateway/src/guests/guest-pusher.ts",
+        find: "isInForce(guest, ready)) {",
+        replace: 'guest.placement.inForce !== "") {',
+      },
+    ],
+  },
+  {
     name: "apply-a-set-apart-from-its-rule",
     description: "the agent gives a changed rule the members that its set had before the push",
     firstSeed: FIRST_GUEST_SEED,

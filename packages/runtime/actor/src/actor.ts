@@ -156,12 +156,12 @@ export class Actor implements Inbox {
     this.#cancelTimer(effect.id);
     if (this.#closed) return;
     const { clock } = this.#deps;
-    const alignedMs = effect.isPeriodic && clock.alignDelay?.(effect.delayMs);
-    const cancel = clock.after(alignedMs ?? effect.delayMs, () => {
+    const fire = () => {
       this.#timers.delete(effect.id);
       this.deliver({ kind: "timer", id: effect.id });
-    });
-    this.#timers.set(effect.id, cancel);
+    };
+    const cancel = effect.isPeriodic && clock.afterTick?.(effect.delayMs, fire);
+    this.#timers.set(effect.id, cancel ?? clock.after(effect.delayMs, fire));
   }
 
   #cancelTimer(id: string): void {

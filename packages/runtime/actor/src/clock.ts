@@ -1,4 +1,4 @@
-import { delayToTick } from "./tick.ts";
+import { afterTick } from "./tick.ts";
 
 /** An actor's source of time and randomness: real in production, virtual in simulation. */
 export interface Clock {
@@ -10,8 +10,8 @@ export interface Clock {
   random(): number;
   /** Calls `call` once after `delayMs`. Returns a function that cancels the timer. */
   after(delayMs: number, call: () => void): () => void;
-  /** Shortens the delay of a periodic timer, so that it fires together with the others. */
-  alignDelay?(periodMs: number): number;
+  /** Like `after`, for a periodic timer: it may fire early, together with the others. */
+  afterTick?(periodMs: number, call: () => void): () => void;
   /** Calls `call` once after other pending work has run, like `setImmediate`. */
   soon(call: () => void): void;
 }
@@ -25,7 +25,7 @@ export const systemClock: Clock = {
     const timer = setTimeout(call, delayMs);
     return () => clearTimeout(timer);
   },
-  alignDelay: (periodMs) => delayToTick(periodMs, performance.now()),
+  afterTick,
   soon: (call) => {
     setImmediate(call);
   },

@@ -30,7 +30,7 @@ export {
 } from "./tasks/task.ts";
 export { TaskQueue } from "./tasks/task-queue.ts";
 export { Tasks } from "./tasks/tasks.ts";
-export { delayToTick, repeatOnTick } from "./tick.ts";
+export { afterTick, repeatOnTick } from "./tick.ts";
 export * from "./trace.ts";
 export { type CoalescedTraces, SPAN_LINKS_LIMIT, TraceCoalescer } from "./trace-coalescer.ts";
 export { urgent } from "./urgent.ts";

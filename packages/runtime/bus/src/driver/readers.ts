@@ -1,4 +1,4 @@
-import { delayToTick, type FollowEffect, type Inbox, StallTracker } from "@ringwall/actor";
+import { afterTick, type FollowEffect, type Inbox, StallTracker } from "@ringwall/actor";
 import type { Bus } from "../connection/connect.ts";
 import { OrderedReader } from "./reader.ts";
 
@@ -22,7 +22,7 @@ export class Readers {
   readonly #events: ReaderEvents;
   readonly #readers = new Map<string, OrderedReader>();
   readonly #stalls = new StallTracker(CHECK_INTERVAL_MS);
-  #timer: NodeJS.Timeout;
+  #cancelCheck: () => void;
   #checks = 0;
   #consumers = 0;
 
@@ -32,7 +32,7 @@ export class Readers {
     this.#events = events;
     this.#inbox = inbox;
     this.#consumerPrefix = `${bus.names.prefix}-${owner}`.replace(/[^A-Za-z0-9_-]/g, "_");
-    this.#timer = this.#scheduleCheck();
+    this.#cancelCheck = this.#scheduleCheck();
   }
 
   /** The distinct error messages of the readers that the server denies. */
@@ -72,20 +72,19 @@ export class Readers {
 
   /** Ends all readers. */
   close(): void {
-    clearTimeout(this.#timer);
+    this.#cancelCheck();
     for (const id of [...this.#readers.keys()]) this.unfollow(id);
   }
 
-  #scheduleCheck(): NodeJS.Timeout {
+  #scheduleCheck(): () => void {
     const isQuiet = [...this.#readers.values()].every((reader) => reader.isQuiet);
     const intervalMs = isQuiet ? QUIET_CHECK_INTERVAL_MS : CHECK_INTERVAL_MS;
-    const nowMs = performance.now();
-    this.#stalls.tick(nowMs, intervalMs);
-    return setTimeout(() => this.#check(), delayToTick(intervalMs, nowMs));
+    this.#stalls.tick(performance.now(), intervalMs);
+    return afterTick(intervalMs, () => this.#check());
   }
 
   #check(): void {
-    this.#timer = this.#scheduleCheck();
+    this.#cancelCheck = this.#scheduleCheck();
     this.#checks += 1;
     const nowMs = performance.now();
     const round = {

@@ -1,6 +1,6 @@
 import { NoRespondersError, TimeoutError } from "@nats-io/nats-core";
 import { type NatsServer, startNats } from "@ringwall/test-server";
-import { afterEach, beforeEach, describe, expect, it } from "vitest";
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
 import { type Bus, connectBus } from "../index.ts";
 import { ACK_TIMEOUT_MS } from "./acknowledgements.ts";
 
@@ -34,6 +34,18 @@ describe("acknowledgements", () => {
     await bus.nc.flush();
     for (const answer of held) answer();
     expect(await Promise.all(answers)).toEqual(["a stored", "b stored", "c stored"]);
+  });
+
+  it("leaves no timer once every message is answered", async () => {
+    bus.nc.subscribe(SUBJECT, { callback: (_, message) => message.respond("stored") });
+    vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
+    onTestFinished(() => void vi.useRealTimers());
+    const answers = ["a", "b"].map(store);
+    expect(vi.getTimerCount()).toBe(1);
+    await Promise.all(answers);
+    const left = vi.getTimerCount();
+    vi.useRealTimers();
+    expect(left).toBe(0);
   });
 
   it("rejects immediately when no stream listens on the subject", async () => {

@@ -82,6 +82,10 @@ export class Acknowledgements {
         const waiting = this.#waiting.get(token);
         if (waiting === undefined) return;
         this.#waiting.delete(token);
+        if (this.#waiting.size === 0) {
+          clearTimeout(this.#timer);
+          this.#timer = undefined;
+        }
         if (answer.data.length === 0 && answer.headers?.code === 503) {
           waiting.reject(new NoRespondersError(waiting.subject));
         } else {

@@ -86,6 +86,7 @@ export class NatsDriver implements Driver {
         });
       },
     });
+    this.#deps.gate?.reserve.attach(this.#readers);
     const audit = new AuditLog(this.#deps);
     this.#listeners = new Listeners(
       { bus, agents },

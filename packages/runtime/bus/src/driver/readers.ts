@@ -41,11 +41,11 @@ export class Readers {
     return [...new Set(all)];
   }
 
-  /** Starts a reader, replacing any with the same id. */
-  follow(effect: FollowEffect): void {
+  /** Starts a reader, replacing any with the same id. It delivers to the actor by default. */
+  follow(effect: FollowEffect, inbox: Inbox = this.#inbox): void {
     this.unfollow(effect.reader);
     const reader: OrderedReader = new OrderedReader(this.#bus, effect, {
-      inbox: this.#inbox,
+      inbox,
       consumerName: () => {
         this.#consumers += 1;
         return `${this.#consumerPrefix}-${this.#consumers}`;
@@ -57,6 +57,11 @@ export class Readers {
       skipped: (server, sequence) => this.#events.skipped?.(server, sequence),
     });
     this.#readers.set(effect.reader, reader);
+  }
+
+  /** True if the reader has a quiet consumer, which misses nothing while the connection lasts. */
+  isQuiet(id: string): boolean {
+    return this.#readers.get(id)?.isQuiet ?? false;
   }
 
   /** Ends a reader. Ignores unknown ids. */

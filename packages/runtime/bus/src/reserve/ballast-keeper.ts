@@ -2,6 +2,7 @@ import type { Bus } from "../connection/connect.ts";
 import { append } from "../driver/append.ts";
 import { BALLAST_PART_BYTES, fetchBallast } from "./ballast.ts";
 import { readReserveState, writeReserveState } from "./reserve-state.ts";
+import type { ReserveWatch } from "./reserve-watch.ts";
 import type { StoreRoom } from "./store-room.ts";
 
 /** Interval between checks of a ballast that is in place. */
@@ -17,19 +18,22 @@ const REFILL_DELAY_MS = 10_000;
 export class BallastKeeper {
   readonly #bus: Bus;
   readonly #room: StoreRoom;
+  readonly #reserve: ReserveWatch;
   #isBusy = false;
   #dueMs = 0;
   /** Sequence of the last `freed` record that was read. */
   #freedAt = 0;
 
-  constructor(bus: Bus, room: StoreRoom) {
+  constructor(bus: Bus, room: StoreRoom, reserve: ReserveWatch) {
     this.#bus = bus;
     this.#room = room;
+    this.#reserve = reserve;
   }
 
   /** Does the work that is due. Call it every second. */
   poll(nowMs: number): void {
     if (this.#isBusy || !this.#bus.connected) return;
+    if (this.#reserve.isStillKept && nowMs < this.#dueMs) return;
     this.#isBusy = true;
     void this.#maintain(nowMs)
       // Ignore errors: the next poll tries again.

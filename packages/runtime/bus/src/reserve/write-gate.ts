@@ -10,7 +10,8 @@ import { STORE_FULL, type StreamName } from "@ringwall/streams";
 import type { Bus } from "../connection/connect.ts";
 import { isStoreLimit } from "../driver/append.ts";
 import { STORE_RESERVED_RATIO } from "../store/store-usage.ts";
-import { readReserveState, writeReserveState } from "./reserve-state.ts";
+import { writeReserveState } from "./reserve-state.ts";
+import { ReserveWatch } from "./reserve-watch.ts";
 import { type StoreRoom, sizeOf } from "./store-room.ts";
 
 type Treatment = "ordinary" | "urgent" | "ungated";
@@ -48,21 +49,21 @@ const NO_RESERVE =
 
 /** Decides which writes may use the store's last room. All writes of a service pass through it. */
 export class WriteGate {
+  readonly reserve: ReserveWatch;
   readonly #bus: Bus;
   readonly #room: StoreRoom;
-  #isReserveInUse = false;
-  #isReading = false;
   #freeing: Promise<void> | undefined;
   #lastRefusal: { readonly outcome: Outcome; readonly atMs: number } | undefined;
 
   constructor(bus: Bus, room: StoreRoom) {
     this.#bus = bus;
     this.#room = room;
+    this.reserve = new ReserveWatch(bus);
   }
 
   /** Returns why an ordinary write of this size would be refused, if it would. */
   refusalOf(bytes: number): string | undefined {
-    if (this.#isReserveInUse)
+    if (this.reserve.isInUse)
       return `${STORE_FULL}: NATS has reached a storage limit, so ${ONLY_URGENT}`;
     const limit = this.#room.exceededBy(bytes);
     return (
@@ -79,15 +80,6 @@ export class WriteGate {
     return (effect.isUrgent ?? treatment === "urgent")
       ? this.#passUrgent(counted)
       : this.#passOrdinary(sizeOf(effect), counted);
-  }
-
-  /** Reads the reserve's state. Call it every second. */
-  poll(): void {
-    if (this.#isReading || !this.#bus.connected) return;
-    this.#isReading = true;
-    void this.#readState().finally(() => {
-      this.#isReading = false;
-    });
   }
 
   async #passOrdinary(bytes: number, write: () => Promise<Outcome>): Promise<Outcome> {
@@ -116,14 +108,8 @@ export class WriteGate {
   async #freeReserve(): Promise<void> {
     await writeReserveState(this.#bus, "wanted");
     const untilMs = performance.now() + FREE_DEADLINE_MS;
-    while ((await this.#readState()) === "wanted" && performance.now() < untilMs) {
+    while ((await this.reserve.read()) === "wanted" && performance.now() < untilMs) {
       await delay(FREE_POLL_MS);
     }
-  }
-
-  async #readState(): Promise<string | undefined> {
-    const state = (await readReserveState(this.#bus))?.state;
-    if (state !== undefined) this.#isReserveInUse = state !== "kept";
-    return state;
   }
 }

@@ -318,7 +318,8 @@ class Service<Own extends object> implements RunningService {
     const store = new StoreMonitor(bus, options.monitorUrl);
     this.#store = store;
     store.poll(systemClock.monotonicMs());
-    if (this.#definition.keepsBallast) this.#ballast = new BallastKeeper(bus, store.room);
+    if (this.#definition.keepsBallast)
+      this.#ballast = new BallastKeeper(bus, store.room, store.gate.reserve);
     this.#clock = new ClockCheck(bus, service, instance, this.telemetry.log);
     this.#driver = new NatsDriver({
       clockCheck: this.#clock,

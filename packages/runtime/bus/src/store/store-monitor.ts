@@ -78,7 +78,7 @@ export class StoreMonitor {
   /** Runs the probes and measurements that are due. Call it frequently. */
   poll(nowMs: number): void {
     this.room.poll(nowMs);
-    this.gate.poll();
+    this.gate.reserve.poll();
     const isTrialDue = this.#refusals.size > 0 && nowMs - this.#probedMs >= PROBE_INTERVAL_MS;
     if (this.#polling || !this.#bus.connected || !isTrialDue) return;
     this.#polling = true;

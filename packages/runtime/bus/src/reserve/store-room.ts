@@ -3,6 +3,8 @@ import type { Bus } from "../connection/connect.ts";
 import { fetchStoreUsages, STORE_RESERVED_RATIO, type StoreUsage } from "../store/store-usage.ts";
 
 const MEASURE_INTERVAL_MS = 5_000;
+/** No stream has a limit unless an operator sets one. Until then, they are listed only this often. */
+const LIST_INTERVAL_MS = 30_000;
 
 /** The fraction of a limit that one service may write before it measures again. */
 const UNMEASURED_RATIO = 0.005;
@@ -18,6 +20,7 @@ export class StoreRoom {
   #measuredBytes = 0;
   #isMeasuring = false;
   #measuredMs = Number.NEGATIVE_INFINITY;
+  #listedMs = Number.NEGATIVE_INFINITY;
 
   constructor(bus: Bus, monitorUrl: string | undefined) {
     this.#bus = bus;
@@ -72,8 +75,12 @@ export class StoreRoom {
     if (this.#isMeasuring) return;
     this.#isMeasuring = true;
     const endedBytes = this.#endedBytes;
-    void fetchStoreUsages(this.#bus, this.#monitorUrl)
+    const atMs = this.#measuredMs;
+    const listsStreams =
+      atMs - this.#listedMs >= LIST_INTERVAL_MS || this.#usages.some(({ of }) => of === "stream");
+    void fetchStoreUsages(this.#bus, this.#monitorUrl, { listsStreams })
       .then((usages) => {
+        if (listsStreams) this.#listedMs = atMs;
         this.#usages = usages;
         this.#measuredBytes = endedBytes;
       })

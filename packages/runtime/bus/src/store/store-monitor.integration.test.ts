@@ -119,6 +119,22 @@ describe("a write to full storage", () => {
     expect(content.state.bytes).toBeLessThan(WRITE_BYTES);
   });
 
+  it("is foreseen for a stream that gets a limit while the service runs", async () => {
+    await connect({}, 100 * MIB);
+    const watch = new StoreMonitor(bus, undefined);
+    await write(watch, "large", new Uint8Array(9 * WRITE_BYTES));
+    let nowMs = 0;
+    const look = () => {
+      nowMs += 5000;
+      watch.poll(nowMs);
+      return watch.usedShare;
+    };
+    await eventually("the first measurement", look, (share) => share > 0);
+    await bus.jsm.streams.update("rw-BLOBS", { discard: DiscardPolicy.New, max_bytes: MIB });
+    await eventually("the stream's limit", look, (share) => share > 0.8);
+    expect(watch.warnings).toEqual(["the store is 85 % full"]);
+  });
+
   it("is no longer reported after the next successful write", async () => {
     await connect({ jetstream: "max_file_store: 3MB" });
     const watch = new StoreMonitor(bus, undefined);

@@ -27,11 +27,12 @@ export async function fetchStoreUsage(
 
 /**
  * Returns the visible storage limits, the fullest first: the account's, the streams', and the
- * server's, which is visible only through `monitorUrl`.
+ * server's, which is visible only through `monitorUrl`. Listing the streams is most of the cost.
  */
 export async function fetchStoreUsages(
   bus: Bus,
   monitorUrl: string | undefined,
+  { listsStreams }: { readonly listsStreams: boolean } = { listsStreams: true },
 ): Promise<StoreUsage[]> {
   const { limits, storage } = await bus.jsm.getAccountInfo();
   const uses = [toUsage("account", "the account's store", storage, limits.max_storage)];
@@ -41,7 +42,7 @@ export async function fetchStoreUsages(
     const limit = field(field(page, "config"), "max_storage");
     uses.push(toUsage("server", "the server's store", field(page, "storage"), limit));
   }
-  for await (const { config, state } of bus.jsm.streams.list()) {
+  for await (const { config, state } of listsStreams ? bus.jsm.streams.list() : []) {
     if (config.name.startsWith(`${bus.names.prefix}-`) && config.discard === "new") {
       uses.push(toUsage("stream", config.name, state.bytes, config.max_bytes));
     }

@@ -1,4 +1,5 @@
 import { repeatOnTick } from "@ringwall/actor";
+import { isClustered } from "../connection/cluster-info.ts";
 import type { Bus, BusLog } from "../connection/connect.ts";
 import { respondToInbox } from "../connection/inbox.ts";
 
@@ -32,6 +33,11 @@ export class ClockCheck {
   readonly #instance: string;
   readonly #log: BusLog;
   #isStarted = false;
+  /**
+   * True from a round that nobody answered until another instance asks, as each does after it has
+   * connected. In a cluster, instances can also meet again without that, so none counts as alone.
+   */
+  #isAlone = false;
   /** Set while this clock is wrong. `originMs` is the majority's time at monotonic 0. */
   #majority: { readonly offsetMs: number; readonly originMs: number } | undefined;
 
@@ -64,18 +70,26 @@ export class ClockCheck {
     const { nc } = this.#bus;
     nc.subscribe(this.#subject, {
       callback: (error, message) => {
-        if (error === null && message.string() !== this.#instance)
-          respondToInbox(message, String(Date.now()));
+        if (error !== null || message.string() === this.#instance) return;
+        this.#isAlone = false;
+        respondToInbox(message, String(Date.now()));
       },
+    });
+    this.#bus.onReconnect(() => {
+      this.#isAlone = false;
     });
     void nc.closed().then(repeatOnTick(INTERVAL_MS, () => void this.#compare(changed)));
   }
 
   async #compare(changed: () => void): Promise<void> {
-    if (!this.#bus.connected) return;
+    if (!this.#bus.connected || this.#isAlone) return;
     const startMs = performance.now();
+    // Set before asking, so that a question or a reconnect during the round counts.
+    this.#isAlone = !isClustered(this.#bus.nc);
     const offsets = await this.#ask().catch(() => undefined);
-    if (offsets === undefined || performance.now() - startMs > MAX_ROUND_MS) return;
+    const isValid = offsets !== undefined && performance.now() - startMs <= MAX_ROUND_MS;
+    this.#isAlone &&= isValid && offsets.length === 0;
+    if (!isValid) return;
     const offsetMs = majorityOffsetMs(offsets);
     const wasWrong = this.#majority !== undefined;
     const originMs = Date.now() + offsetMs - performance.now();

@@ -8,7 +8,7 @@ const BEACONS_PER_MINUTE = 60;
 /** The readers' change to quiet consumers, and the first search for old versions, end before this. */
 const SETTLING_BEACONS = 15;
 
-it("an idle minute creates no consumer, and has at most 200 consumer heartbeats", async () => {
+it("an idle minute creates no consumer, and has few heartbeats and requests", async () => {
   await using plane = await ControlPlane.start();
   const ring = new Ring(60, 3);
   await plane.operator.commit(ring.tree(), "the tree");
@@ -29,12 +29,25 @@ it("an idle minute creates no consumer, and has at most 200 consumer heartbeats"
       if (headers?.code === 100) heartbeats += 1;
     },
   });
+  const listen = (subject: string) => nc.subscribe(subject, { callback: () => undefined });
+  const polls = [
+    listen(`$JS.API.STREAM.MSG.GET.${names.stream("OWNERS")}`),
+    listen("$JS.API.STREAM.LIST"),
+    listen(names.internal("instance.*.CLOCK")),
+  ];
   const countMinute = async () => {
     await awaitBeacons(SETTLING_BEACONS);
     const before = { created: creations.getReceived(), heartbeats, atMs: performance.now() };
+    const pollsBefore = polls.map((each) => each.getReceived());
     await awaitBeacons(BEACONS_PER_MINUTE);
     const minutes = Math.max(1, (performance.now() - before.atMs) / 60_000);
+    const [ownerReads, streamLists, clockQuestions] = polls.map(
+      (each, index) => (each.getReceived() - pollsBefore[index]) / minutes,
+    );
     return {
+      ownerReads,
+      streamLists,
+      clockQuestions,
       created: creations.getReceived() - before.created,
       heartbeats: (heartbeats - before.heartbeats) / minutes,
     };
@@ -46,4 +59,9 @@ it("an idle minute creates no consumer, and has at most 200 consumer heartbeats"
   expect(minute.created).toBe(0);
   expect(minute.heartbeats).toBeGreaterThan(0);
   expect(minute.heartbeats).toBeLessThanOrEqual(200);
+  // The version-keeper checks the ballast, and each service lists the streams, twice a minute.
+  expect(minute.ownerReads).toBeLessThanOrEqual(10);
+  expect(minute.streamLists).toBeGreaterThan(0);
+  expect(minute.streamLists).toBeLessThanOrEqual(20);
+  expect(minute.clockQuestions).toBeLessThanOrEqual(10);
 }, 600_000);

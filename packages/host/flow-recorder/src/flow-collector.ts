@@ -83,7 +83,7 @@ export class FlowCollector {
     const reader = this.#reader;
     const { today } = this.#journal;
     const nowMs = this.#clock.monotonicMs();
-    if (today === undefined || !reader.isPollDue(nowMs, today.day)) return;
+    if (today === undefined || !reader.isPollDue(nowMs, today.day, [this.#journal])) return;
     reader.lastPoll = { atMs: nowMs, day: today.day };
     const pollS = reader.nowS();
     const polled = await this.#try("conntrack", async () => {

@@ -117,6 +117,70 @@ describe("FlowRecorder", () => {
     expect(reach.id).toBe(pages[1]?.id);
   });
 
+  /** Calls in every `period`th of these minutes, and returns the flow of each page that was sent. */
+  async function callFor(minutes: number, period: number) {
+    const sent = pages.length;
+    for (let minute = 0; minute < minutes; minute += 1) {
+      const { packets = 0, idleS = 0 } = members[0] ?? {};
+      const isCalling = (minute + 1) % period === 0;
+      if (isCalling || packets > 0)
+        members = [
+          { ...WEB, packets: packets + Number(isCalling), idleS: isCalling ? 0 : idleS + 60 },
+        ];
+      await clock.pass(MINUTE_MS);
+    }
+    return pages.slice(sent).map(({ flows: [flow] }) => `${flow?.connections} ${flow?.ongoing}`);
+  }
+
+  it.each([
+    [1, 2],
+    [5, 10],
+  ])(
+    "reports a call every %i minutes as ongoing once, and its end after %i",
+    async (period, hold) => {
+      await start();
+      expect(await callFor(40, period)).toEqual(["1 false", "2 true"]);
+      expect(reach).toEqual({ id: pages.at(-1)?.id, untilS: MORNING_S + 2400 });
+      expect(await callFor(hold - 1, Infinity)).toEqual([]);
+      expect(await callFor(1, Infinity)).toEqual([`${40 / period} false`]);
+      expect(pages.at(-1)?.flows[0]?.lastUnixS).toBe(BigInt(MORNING_S + 2400));
+    },
+  );
+
+  it("reports each repeat of a rare flow, and moves the watermark to it", async () => {
+    await start();
+    expect(await callFor(45, 15)).toEqual(["1 false", "2 false", "3 false"]);
+    expect(pages.at(-1)).toMatchObject({ id: reach.id, reportsRepeats: true });
+  });
+
+  it("reports an ongoing flow again after a restart and after midnight", async () => {
+    await start();
+    await callFor(5, 1);
+    await recorder.stop();
+    await start();
+    await callFor(2, 1);
+    expect(pages.at(-1)?.flows).toMatchObject([{ ongoing: true }]);
+    await callFor(14 * 60, 1);
+    expect(pages.at(-1)).toMatchObject({ id: reach.id, day: 20_001, flows: [{ ongoing: true }] });
+  });
+
+  it("finds a connection that stays open within three minutes, and otherwise looks every ten", async () => {
+    const { kernel, ...rest } = source();
+    let polls = 0;
+    const listOpenFlows = async () => {
+      polls += 1;
+      return members.map(({ packets, idleS, ...key }) => ({ ...key, count: 1 }));
+    };
+    await start({ ...rest, kernel: { ...kernel, listOpenFlows } });
+    await clock.pass(10 * MINUTE_MS);
+    expect(polls).toBe(2);
+    members = [WEB];
+    await clock.pass(3 * MINUTE_MS);
+    expect(pages.at(-1)).toMatchObject({ id: reach.id, flows: [{ open: 1, ongoing: true }] });
+    await clock.pass(9 * MINUTE_MS);
+    expect(polls).toBe(3);
+  });
+
   it("resends a page within about ten minutes when a new policy changes its verdicts", async () => {
     members = [WEB];
     await start();
@@ -200,7 +264,7 @@ describe("FlowRecorder", () => {
 
   it.each([
     [[{ outbound: "shop/api" }], [20n, 40n, 80n, 160n]],
-    [[], []],
+    [[], [20n]],
   ])("resends counts that have doubled only with routes: %j", async (outboundRoutes, expected) => {
     const routed = canonical(create(WorkloadPolicySchema, { outboundRoutes }));
     policy = { epoch: 1n, policy: routed, digest: bodyDigest(routed) };

@@ -52,6 +52,7 @@ function addShare(page: DayPage, flow: ObservedFlow, port: number, share: number
   target.answer = agrees ? flow.answer : FlowAnswer.UNSPECIFIED;
   target.connections += Math.ceil(flow.connections * share);
   target.open += Math.ceil(flow.open * share);
+  target.isOngoing ||= flow.isOngoing;
   target.firstS = Math.min(target.firstS, flow.firstS);
   target.lastS = Math.max(target.lastS, flow.lastS);
 }

@@ -1,9 +1,12 @@
 import type { Clock } from "@ringwall/actor";
+import type { FlowJournal } from "./journal/flow-journal.ts";
 import type { RecordingLoop } from "./recording-loop.ts";
 import type { RecordingTable } from "./tables/recording-table.ts";
 
 /** Interval between conntrack polls for open connections. */
 const CONNTRACK_POLL_MS = 600_000;
+/** With readings a minute apart, this finds an open connection before it leaves the shortest window. */
+const EARLY_POLL_MS = 150_000;
 
 /** What a recorder uses of a flow table. Without `hasDrifted`, only readings find drift. */
 export type KernelTable<Reading, Open> = Pick<
@@ -45,8 +48,10 @@ export class TableReader<Reading> {
     this.#report(["recorded flows were deleted"]);
   }
 
-  /** Open connections are listed every ten minutes, and on a new day. */
-  isPollDue(atMs: number, day: number): boolean {
-    return atMs - this.lastPoll.atMs >= CONNTRACK_POLL_MS || day !== this.lastPoll.day;
+  /** Open connections are listed every ten minutes, sooner if there may be new ones, and on a new day. */
+  isPollDue(atMs: number, day: number, journals: readonly FlowJournal[]): boolean {
+    const restMs = atMs - this.lastPoll.atMs;
+    if (restMs >= CONNTRACK_POLL_MS || day !== this.lastPoll.day) return true;
+    return restMs >= EARLY_POLL_MS && journals.some((each) => each.mayHaveOpenFlows);
   }
 }

@@ -110,7 +110,15 @@ export {
 } from "./flows/check-response.ts";
 export { currentVerdicts } from "./flows/current-verdicts.ts";
 export { deniedTraffic } from "./flows/denied-traffic.ts";
-export { type HostFlowStatus, missingEvidence } from "./flows/evidence.ts";
+export {
+  FLOW_LAG_S,
+  type HostFlowStatus,
+  MIN_FLOW_WINDOW_MS,
+  missingEvidence,
+  SHORT_FLOW_WINDOW,
+  unknownRepeats,
+  withOngoingFlows,
+} from "./flows/evidence.ts";
 export { FlowTable, type Span } from "./flows/flow-table.ts";
 export { groupFlows } from "./flows/group-flows.ts";
 export { type GroupReadiness, groupReadiness } from "./flows/group-readiness.ts";

@@ -2,13 +2,15 @@ import { type Task, yieldToMailbox } from "@ringwall/actor";
 import {
   checkFlows,
   encodeFlowCheck,
+  FLOW_LAG_S,
   FleetTooLargeError,
   type FlowTable,
+  SHORT_FLOW_WINDOW,
 } from "@ringwall/analysis";
 import { ApiFailure, callService } from "@ringwall/bus";
 import { withClusterPolicies } from "@ringwall/policy";
 import type { CheckFlowsRequest, CheckFlowsResponse } from "@ringwall/wire";
-import { createFlowGapLookup, LAG_S } from "./evidence.ts";
+import { createFlowGapLookup } from "./evidence.ts";
 import type { QueryDeps } from "./query-deps.ts";
 
 const WEEK_S = 7 * 86_400;
@@ -18,7 +20,7 @@ export function* checkDraft(
   deps: QueryDeps,
   { draft, withinMs }: CheckFlowsRequest,
 ): Task<CheckFlowsResponse> {
-  const { context, drafts, estate, log } = deps;
+  const { context, drafts, estate, tables } = deps;
   if (draft === undefined) throw new ApiFailure("invalid", "the request has no draft");
   const withinS = yield* checkedWindowS(deps, withinMs);
   const sides = yield* drafts.beforeAndAfter(draft);
@@ -37,27 +39,30 @@ export function* checkDraft(
     workloads,
     weakened,
     span,
-    ...evidence(log.tables.inbound),
-    outbound: evidence(log.tables.outbound),
+    ...evidence(tables.inbound),
+    outbound: evidence(tables.outbound),
     holdersSince: (...asked) => estate.holdersSince(...asked),
   });
   const check = yield* finish(steps);
   context.outbox.count("ringwall_flow_checks_total", { verdict: check.verdict });
   const tookMs = context.moment().monotonicMs - startedMs;
   context.outbox.observe("ringwall_flow_check_seconds", tookMs / 1_000);
-  return { ...encodeFlowCheck(check, nowS - LAG_S), sample: log.tables.inbound.hasSample };
+  return { ...encodeFlowCheck(check, nowS - FLOW_LAG_S), sample: tables.inbound.hasSample };
 }
 
 /** Returns a window in seconds. Throws ApiFailure if it is too short or the control plane is held. */
 export function* checkedWindowS({ context }: QueryDeps, withinMs: bigint): Task<number> {
   const withinS = Math.ceil(Number(withinMs) / 1_000) || WEEK_S;
-  if (withinS <= LAG_S) {
-    const message = `a window of ${withinS} s is too short; flow data can lag by ${LAG_S} s, so use a longer window`;
-    throw new ApiFailure("invalid", message);
-  }
+  checkWindow(withinS);
   const { reason: held } = yield* callService(context.names, "plane.held", {});
   if (held !== "") throw new ApiFailure("held", `the control plane is held: ${held}`);
   return withinS;
+}
+
+/** Throws ApiFailure for a window of which hosts may have reported nothing yet. */
+export function checkWindow(windowS: number): void {
+  if (windowS <= FLOW_LAG_S)
+    throw new ApiFailure("invalid", `a window of ${windowS} s is too short: ${SHORT_FLOW_WINDOW}`);
 }
 
 /** Runs a check to completion, yielding to the mailbox between its phases. */

@@ -1,34 +1,27 @@
 import { create } from "@bufbuild/protobuf";
 import {
+  FLOW_LAG_S,
   type FlowTable,
   missingEvidence,
   missingGuestEvidence,
   type Span,
+  unknownRepeats,
 } from "@ringwall/analysis";
 import { type FlowGap, FlowGapKind, FlowGapSchema } from "@ringwall/wire";
-import type { HostStatuses } from "../estate/host-statuses.ts";
 import type { QueryDeps } from "./query-deps.ts";
 
-/**
- * Seconds by which flow data may lag. Agents poll the kernel every minute and send a heartbeat
- * every ten seconds, and gateways write STATUS every ten seconds.
- */
-export const LAG_S = 180;
-
-/** Returns a function that lists the gaps in a workload's flow data, from one STATUS snapshot taken at its first call. */
+/** Returns a function that lists the gaps in a workload's flow data. */
 export function createFlowGapLookup(
   table: FlowTable,
-  { hosts, estate, log }: Pick<QueryDeps, "hosts" | "estate" | "log">,
+  { statusOf, estate, log }: Pick<QueryDeps, "statusOf" | "estate" | "log">,
   { sinceS, untilS }: Span,
 ): (workload: string) => readonly FlowGap[] {
-  let reports: ReturnType<HostStatuses["read"]> | undefined;
   let purgedS: number | undefined;
-  const span = { sinceS, untilS: untilS - LAG_S };
+  const span = { sinceS, untilS: untilS - FLOW_LAG_S };
   const isRegistered = (id: string) => estate.get(id) !== undefined;
   return (workload) => {
     if (estate.isOnHostNetwork(workload)) return [];
-    reports ??= hosts.read();
-    const [days, status] = [table.days(workload), reports.get(workload)];
+    const [days, status] = [table.days(workload), statusOf(workload)];
     if (days.at(-1)?.run === undefined) return missingEvidence(days, status, span);
     const gaps = missingGuestEvidence(days, status, span, isRegistered(workload));
     purgedS ??= log.purgedBeforeS(isRegistered);
@@ -41,6 +34,21 @@ export function createFlowGapLookup(
     });
     return [purged, ...gaps];
   };
+}
+
+/**
+ * Like `createFlowGapLookup`, for a list of the flows in a window. A check has fewer gaps, because it
+ * replays a workload's newest page whatever the window.
+ */
+export function createListGapLookup(
+  table: FlowTable,
+  deps: QueryDeps,
+  span: Span,
+  gapSpan: Span,
+): (workload: string) => readonly FlowGap[] {
+  const gapsOf = createFlowGapLookup(table, deps, gapSpan);
+  const reported = { ...span, untilS: span.untilS - FLOW_LAG_S };
+  return (workload) => [...unknownRepeats(table.days(workload), reported), ...gapsOf(workload)];
 }
 
 /** The time that the first hosts get to join, if the first commit comes later. */

@@ -16,7 +16,7 @@ import {
   type ListFlowsResponseSchema,
   type MissingEvidence,
 } from "@ringwall/wire";
-import { createFlowGapLookup } from "./evidence.ts";
+import { createListGapLookup } from "./evidence.ts";
 import type { QueryDeps } from "./query-deps.ts";
 import type { SelectedWorkload } from "./selection.ts";
 
@@ -42,13 +42,13 @@ export interface Listing {
 
 /**
  * Lists recorded days by workload, as many as fit in one response. A workload's newest page is not
- * filtered by time: hosts resend it only for new flows, so any of its flows may have recurred.
+ * filtered by time, because a check of the listed flows replays all of it.
  */
 export function* listFlows(
   deps: QueryDeps,
   { table, selected, span, gapSpan, onlyNotAllowed, after }: Listing,
 ): Task<MessageInitShape<typeof ListFlowsResponseSchema>> {
-  const evidence = createFlowGapLookup(table, deps, gapSpan);
+  const evidence = createListGapLookup(table, deps, span, gapSpan);
   const view = yield* flowView(deps, { table, selected, onlyNotAllowed });
   const [first = "", day = "", run = "0"] = after.split(" ");
   const records: FlowRecord[] = [];

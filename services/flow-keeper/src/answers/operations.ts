@@ -10,10 +10,10 @@ import { ApiFailure, type Operations } from "@ringwall/bus";
 import { withClusterPolicies } from "@ringwall/policy";
 import type { WorkloadFilter } from "@ringwall/wire";
 import type { FlowContext } from "../context.ts";
-import { checkDraft, finish } from "./check-draft.ts";
-import { createFlowGapLookup, sinceInstallation } from "./evidence.ts";
+import { checkDraft, checkWindow, finish } from "./check-draft.ts";
+import { createListGapLookup, sinceInstallation } from "./evidence.ts";
 import { flowView, listFlows } from "./list-flows.ts";
-import type { QueryDeps } from "./query-deps.ts";
+import { type OperationDeps, type QueryDeps, startQuery } from "./query-deps.ts";
 import { type SelectedWorkload, selectWorkloads } from "./selection.ts";
 import { summarizeFlows } from "./summarize-flows.ts";
 
@@ -30,9 +30,10 @@ export type QueryPools = Readonly<Record<"readers" | "summaries" | "guard", Oper
 /** Registers the `flow.*` queries. */
 export function addFlowOperations(
   { readers, summaries, guard }: QueryPools,
-  deps: QueryDeps,
+  shared: OperationDeps,
 ): void {
   readers.add("flow.list", function* (request) {
+    const deps = startQuery(shared);
     const { filter, sinceUnixMs, onlyNotAllowed, after, outbound } = request;
     const span = spanSince(deps.context, sinceUnixMs);
     const selected = yield* select(deps, filter, span);
@@ -51,6 +52,7 @@ export function addFlowOperations(
     };
   });
   readers.add("flow.groups", function* (request) {
+    const deps = startQuery(shared);
     const { filter, callers, sinceUnixMs, onlyNotAllowed, keys, outbound } = request;
     if (keys.length === 0 || keys.length > MAX_KEYS) {
       throw new ApiFailure("invalid", `got ${keys.length} label keys; expected 1 to ${MAX_KEYS}`);
@@ -65,7 +67,7 @@ export function addFlowOperations(
       return flow && calling?.has(flow.source.party.workload) === false ? undefined : flow;
     });
     const groups = yield* finish(steps);
-    const evidence = createFlowGapLookup(table, deps, gapSpanOf(deps, span, request));
+    const evidence = createListGapLookup(table, deps, span, gapSpanOf(deps, span, request));
     return {
       outbound,
       sample: table.hasSample,
@@ -83,18 +85,18 @@ export function addFlowOperations(
       missing: selected.filter(({ id }) => evidence(id).length > 0).length,
     };
   });
-  readers.add("flow.check", (request) => checkDraft(deps, request));
+  readers.add("flow.check", (request) => checkDraft(startQuery(shared), request));
   guard.add("flow.check", function* (request) {
     // The guard first sends an empty request, to tell a flow-keeper that hangs from a long check.
-    return request.draft === undefined ? {} : yield* checkDraft(deps, request);
+    return request.draft === undefined ? {} : yield* checkDraft(startQuery(shared), request);
   });
-  summaries.add("flow.summary", (request) => summarizeFlows(deps, request));
+  summaries.add("flow.summary", (request) => summarizeFlows(startQuery(shared), request));
 }
 
-function* tableOf({ drafts, estate, log }: QueryDeps, outbound: boolean): Task<FlowTable> {
-  if (outbound) return log.tables.outbound;
+function* tableOf({ drafts, estate, tables }: QueryDeps, outbound: boolean): Task<FlowTable> {
+  if (outbound) return tables.outbound;
   const configuration = withClusterPolicies(yield* drafts.head(), estate.cluster);
-  return withPublishedCalls(log.tables.inbound, configuration, estate.members(drafts.log));
+  return withPublishedCalls(tables.inbound, configuration, estate.members(drafts.log));
 }
 
 function gapSpanOf(
@@ -120,5 +122,7 @@ function* select(
 function spanSince({ moment }: FlowContext, sinceUnixMs: bigint): Span {
   const { wallMs } = moment();
   const sinceMs = sinceUnixMs === 0n ? wallMs - DAY_MS : Number(sinceUnixMs);
-  return { sinceS: Math.floor(sinceMs / 1_000), untilS: Math.floor(wallMs / 1_000) };
+  const span = { sinceS: Math.floor(sinceMs / 1_000), untilS: Math.floor(wallMs / 1_000) };
+  checkWindow(span.untilS - span.sinceS);
+  return span;
 }

@@ -30,7 +30,7 @@ export function* summarizeFlows(
   deps: QueryDeps,
   { withinMs, keys }: SummarizeFlowsRequest,
 ): Task<MessageInitShape<typeof SummarizeFlowsResponseSchema>> {
-  const { context, drafts, estate, log } = deps;
+  const { context, drafts, estate, log, tables } = deps;
   checkRequest(withinMs, keys);
   const withinS = yield* checkedWindowS(deps, withinMs);
   const configuration = withClusterPolicies(yield* drafts.head(), estate.cluster);
@@ -45,8 +45,8 @@ export function* summarizeFlows(
     return { table, missing };
   };
   const workloads = estate.members(drafts.log);
-  const inbound = withPublishedCalls(log.tables.inbound, configuration, workloads);
-  const { outbound } = log.tables;
+  const inbound = withPublishedCalls(tables.inbound, configuration, workloads);
+  const { outbound } = tables;
   const fleet = {
     configuration,
     workloads,

@@ -103,6 +103,7 @@ function mergeFlows(one: Flow, other: Flow): Flow {
     ...one,
     connections: one.connections + other.connections,
     open: one.open + other.open,
+    ongoing: one.ongoing || other.ongoing,
     firstUnixS: earliest([one, other]),
     lastUnixS: latest([one, other]),
     answer: one.answer === other.answer ? one.answer : FlowAnswer.UNSPECIFIED,

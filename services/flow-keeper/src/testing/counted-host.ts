@@ -18,6 +18,8 @@ export class CountedHost {
   readonly workload: string;
   /** While true, the kernel's flow set is full and new flows are lost. */
   isFull = false;
+  /** While true, a flow is ongoing from its second connection. Otherwise, as in 0.8.0, none is. */
+  reportsRepeats = false;
   /** The heartbeat: today's newest page with a new flow, and the time of the last kernel poll. */
   word = { id: 0n, untilS: 0 };
   readonly #startedS: number;
@@ -38,7 +40,8 @@ export class CountedHost {
     const flows = this.#pages.get(day) ?? new Map<string, Flow>();
     this.#pages.set(day, flows);
     const known = flows.get(`${address} ${port}`);
-    this.#hasNews ||= known === undefined;
+    const ongoing = this.reportsRepeats && known !== undefined;
+    this.#hasNews ||= known?.ongoing !== ongoing;
     if (known === undefined && this.isFull) {
       const [fromUnixS, toUnixS] = [BigInt(atS), BigInt(atS)];
       const gap = { kind: FlowGapKind.SET_FULL, fromUnixS, toUnixS, lost: 1n };
@@ -50,6 +53,7 @@ export class CountedHost {
       prefixLength: 32,
       protocol: 6,
       port,
+      ongoing,
       connections: (known?.connections ?? 0n) + 1n,
       firstUnixS: known?.firstUnixS ?? BigInt(atS),
       lastUnixS: BigInt(atS),
@@ -84,6 +88,7 @@ export class CountedHost {
           day,
           id: this.#lastId,
           parts: 1,
+          reportsRepeats: this.reportsRepeats,
           flows: [...flows.values()],
           gaps: this.#gaps.get(day) ?? [],
           fromUnixS: BigInt(Math.max(this.#startedS, day * DAY_S)),

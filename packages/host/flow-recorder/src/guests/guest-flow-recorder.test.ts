@@ -168,6 +168,25 @@ describe("GuestFlowRecorder", () => {
     gaps: pageOf(guest)?.gaps.map(({ kind }) => kind),
   });
 
+  it("sends no more pages for a guest's steady flow once it is ongoing, until it ends", async () => {
+    await start();
+    startPod("db", ONE);
+    const callFor = async (minutes: number) => {
+      for (let second = 0; second < minutes * 60; second += 5) {
+        await clock.pass(5000);
+        count(ONE, WEB);
+      }
+    };
+    await callFor(5);
+    const marked = pageOf("db");
+    expect(marked?.flows).toMatchObject([{ ongoing: true }]);
+    await callFor(30);
+    expect(pageOf("db")).toBe(marked);
+    expect(watermarks).toMatchObject([{ flowsId: marked?.id }]);
+    await clock.pass(3 * MINUTE_MS);
+    expect(pageOf("db")?.flows).toMatchObject([{ ongoing: false, connections: 420n }]);
+  });
+
   it("gives a job the calls that it made before it was bound, without vouching for its start", async () => {
     await start();
     await clock.pass(5000);

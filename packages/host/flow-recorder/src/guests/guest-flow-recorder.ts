@@ -206,12 +206,13 @@ export class GuestFlowRecorder {
     }
   }
 
-  /** Lists the open connections every ten minutes, on a new day, and for guests found running. */
+  /** Lists the open connections when a poll is due, and for guests found running. */
   async #pollIfDue() {
     const [atMs, atS] = [this.#deps.clock.monotonicMs(), this.#reader.nowS()];
     const runs = this.#ledger.runs.filter(({ endS }) => endS === undefined);
+    const journals = runs.flatMap((run) => Object.values(run.journals));
     const isDue =
-      this.#reader.isPollDue(atMs, dayOf(atS)) ||
+      this.#reader.isPollDue(atMs, dayOf(atS), journals) ||
       runs.some((run) => !run.identity.isFromStart && !this.#polled.has(run));
     if (!isDue || runs.length === 0) return undefined;
     let connections: readonly OpenConnection[] = [];

@@ -15,6 +15,10 @@ export interface ObservedFlow {
   firstS: number;
   lastS: number;
   answer: FlowAnswer;
+  /** For how many seconds after its last connection the flow is expected to recur. 0 if it is not. */
+  holdS: number;
+  /** True while it is open or expected to recur. Its connections then cause no report. */
+  isOngoing: boolean;
   /** The names of an outbound flow's destination. */
   names?: readonly string[];
 }
@@ -36,6 +40,8 @@ export interface RecordingGap {
 const GAPS_LIMIT = 100;
 /** Maximum size of a page's names. Further flows stay without names. */
 const NAME_BYTES_LIMIT = 512 * 1024;
+/** Bounds of `ObservedFlow.holdS`. A flow that pauses for longer is reported each time it recurs. */
+const HOLD_S = { least: 120, most: 600 };
 
 /** Converts Unix seconds to days since the epoch. */
 export function dayOf(seconds: number): number {
@@ -54,6 +60,8 @@ export class DayPage {
   news = 1;
   /** A counter that increases when a gap grows, which makes an already sent page outdated. */
   longer = 0;
+  /** A counter that increases when a flow recurs unexpectedly, or starts or stops being ongoing. */
+  repeats = 0;
 
   constructor(day: number, fromS: number, untilS = fromS) {
     this.day = day;
@@ -72,10 +80,30 @@ export class DayPage {
     const known = this.flows.get(text);
     if (known !== undefined) return known;
     const answer = FlowAnswer.UNSPECIFIED;
-    const flow = { key, connections: 0, open: 0, firstS, lastS: firstS, answer };
+    const times = { firstS, lastS: firstS, holdS: 0, isOngoing: false };
+    const flow = { key, connections: 0, open: 0, answer, ...times };
     this.flows.set(text, flow);
     this.news += 1;
     return flow;
+  }
+
+  /** Adds connections to one of the page's flows. It is then expected for twice its longest pause. */
+  addConnections(flow: ObservedFlow, count: number, lastS: number): void {
+    const pauseS = lastS - flow.lastS;
+    const holdS = Math.min(Math.max(flow.holdS, 2 * pauseS, HOLD_S.least), HOLD_S.most);
+    flow.holdS = flow.connections > 0 && pauseS < HOLD_S.most ? holdS : 0;
+    flow.connections += count;
+    flow.lastS = Math.max(flow.lastS, lastS);
+    if (!flow.isOngoing) this.repeats += 1;
+  }
+
+  /** Decides which flows are ongoing at `untilS`. */
+  markOngoing(): void {
+    for (const flow of this.flows.values()) {
+      const isOngoing = flow.open > 0 || (flow.holdS > 0 && this.untilS < flow.lastS + flow.holdS);
+      if (isOngoing !== flow.isOngoing) this.repeats += 1;
+      flow.isOngoing = isOngoing;
+    }
   }
 
   /** Adds names to one of the page's flows. If there are too many, the earlier ones are dropped. */

@@ -29,7 +29,7 @@ export function dayReport(inbound: DayPage, outbound: DayPage | undefined): DayR
     inbound,
     outbound,
     outboundGaps,
-    news: `${inbound.news} ${outbound?.news ?? 0} ${isBehind}`,
+    news: [inbound.news, inbound.repeats, outbound?.news, outbound?.repeats, isBehind].join(),
     longer: inbound.longer + (outbound?.longer ?? 0),
   };
 }

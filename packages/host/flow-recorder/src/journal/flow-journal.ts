@@ -130,10 +130,10 @@ export class FlowJournal {
         continue;
       }
       const flow = today.flow(key, grown === 1 ? lastS : Math.min(beganS, lastS));
-      flow.connections += grown;
+      today.addConnections(flow, grown, lastS);
       this.#seen.add(flow);
-      flow.lastS = Math.max(flow.lastS, lastS);
     }
+    today.markOngoing();
     const isWhole = !isSame || !hasMissingEntries(last.counted, counted, nowS);
     if (!isWhole) this.addGap({ kind: FlowGapKind.TABLE_REMOVED, fromS: last.readS, toS: nowS });
     const { table, lost, lostAnswers } = reading;
@@ -186,10 +186,19 @@ export class FlowJournal {
       flow.lastS = Math.max(flow.lastS, nowS);
       setAnswer(today, flow, FlowAnswer.ANSWERED);
     }
+    today.markOngoing();
     if (lost > 0) {
       const fromS = Math.max(formerS ?? today.fromS, today.fromS);
       this.addGap({ kind: FlowGapKind.SET_FULL, fromS, toS: nowS, lost });
     }
+  }
+
+  /** True if a flow that seems over may have a connection that was opened after the last poll. */
+  get mayHaveOpenFlows(): boolean {
+    const pollS = this.#lastPollS ?? 0;
+    const mayBeOpen = ({ isOngoing, answer, lastS }: ObservedFlow) =>
+      !isOngoing && answer !== FlowAnswer.UNANSWERED && lastS >= pollS;
+    return this.#today?.flows.values().some(mayBeOpen) ?? false;
   }
 
   /** Returns, once, the flows that had traffic in the last reading or were open after it. */

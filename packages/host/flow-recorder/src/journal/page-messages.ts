@@ -46,6 +46,7 @@ class PagePart {
     const message = encodeFlow(flow);
     this.flows[direction].push({
       ...message,
+      ongoing: flow.isOngoing,
       verdict,
       rule: this.#indexOf(ruleId),
       deniedBy: this.#indexOf(deniedBy),
@@ -85,6 +86,7 @@ export function encodePageParts(
     id,
     part,
     parts: parts.length,
+    reportsRepeats: true,
     flows: flows.inbound,
     ruleIds: [...rules.keys()],
     outboundFlows: flows.outbound,

@@ -3,6 +3,16 @@ import { type FlowGap, FlowGapKind, FlowGapSchema } from "@ringwall/wire";
 import type { Span } from "./flow-table.ts";
 import { DAY_S, type FlowDirection, type StoredDay } from "./stored-day.ts";
 
+/**
+ * Seconds by which flow data may lag. Agents poll the kernel every minute and send a heartbeat
+ * every ten seconds, and gateways write STATUS every ten seconds.
+ */
+export const FLOW_LAG_S = 180;
+/** The shortest window of flows. It leaves a minute for the clocks of clients. */
+export const MIN_FLOW_WINDOW_MS: number = (FLOW_LAG_S + 60) * 1_000;
+/** Why a shorter window is refused. */
+export const SHORT_FLOW_WINDOW: string = `the shortest window is ${MIN_FLOW_WINDOW_MS / 60_000}m, because hosts need up to ${FLOW_LAG_S / 60} minutes to report a flow`;
+
 /** A host's flow reporting status, from its last heartbeat. */
 export interface HostFlowStatus {
   /** False if the host has no gateway session. */
@@ -46,8 +56,7 @@ export function missingEvidence(
       continue;
     }
     addGap(gaps, fromS, Math.min(page.fromS, toS), FlowGapKind.NO_PAGE);
-    const claimedS = isNewest(page) ? Math.max(page.untilS, status?.untilS ?? 0) : page.untilS;
-    const knownS = Math.min(claimedS, status?.heardS ?? claimedS);
+    const knownS = knownUntilS(page, status, page.day === today);
     addGap(
       gaps,
       Math.max(fromS, knownS),
@@ -62,6 +71,37 @@ export function missingEvidence(
   if (newest !== undefined && newest.day * DAY_S >= untilS && !isNewest(newest)) {
     addGap(gaps, Math.max(sinceS, untilS - 1), untilS, lateKind(status));
   }
+  return gaps;
+}
+
+/** Returns the time up to which a page is current. Only the page of the latest day can outlast its `untilS`. */
+function knownUntilS(page: StoredDay, status: HostFlowStatus | undefined, isLatest = true): number {
+  if (status === undefined) return page.untilS;
+  const isConfirmed = isLatest && page.id >= status.pageId;
+  return Math.min(Math.max(page.untilS, isConfirmed ? status.untilS : 0), status.heardS);
+}
+
+/** Returns a workload's pages, with its ongoing flows last seen when its host last confirmed them. */
+export function withOngoingFlows(
+  days: readonly StoredDay[],
+  status: () => HostFlowStatus | undefined,
+): readonly StoredDay[] {
+  const page = days.at(-1);
+  if (page?.hasOngoing !== true) return days;
+  const untilS = Math.min(knownUntilS(page, status()), (page.day + 1) * DAY_S);
+  return days.with(-1, page.ongoingUntil(untilS));
+}
+
+/**
+ * Returns the gap of a reader that leaves out the flows last seen before the span. If their host
+ * does not report repeats, they may have recurred since its page.
+ */
+export function unknownRepeats(days: readonly StoredDay[], { sinceS, untilS }: Span): FlowGap[] {
+  const gaps: FlowGap[] = [];
+  const page = days.at(-1);
+  if (page === undefined || page.reportsRepeats || page.isFinal) return gaps;
+  if (page.flows().some(({ lastS }) => lastS < sinceS))
+    addGap(gaps, Math.max(sinceS, page.untilS), untilS, FlowGapKind.REPEATS_UNKNOWN);
   return gaps;
 }
 
@@ -113,6 +153,7 @@ const REASONS: Readonly<Record<FlowGapKind, string>> = {
   [FlowGapKind.GUEST_TOO_NEW]: "neither it nor a replica of it was recorded yet",
   [FlowGapKind.NAME_UNKNOWN]: "a domain rule may or may not match",
   [FlowGapKind.INTERFACE_UNKNOWN]: "a flow's interface is not recorded",
+  [FlowGapKind.REPEATS_UNKNOWN]: "its agent reports known flows only hourly",
 };
 
 const OUTBOUND_REASONS: Readonly<Partial<Record<FlowGapKind, string>>> = {

@@ -54,6 +54,8 @@ const RESEND_S = 3600;
 const WIDTH = 6;
 const UINT32_MAX = 0xffff_ffff;
 const MAX_OPEN = 0xff_ffff;
+/** The bit of a flow's state that says that it is ongoing. */
+const ONGOING = 0x80;
 /** Added to a rule index if the rule denies the flow. */
 const DENY_RULE = 2 ** 31;
 /** Indexed by enum value. Unknown values read as UNSPECIFIED. */
@@ -100,14 +102,20 @@ export class StoredDay {
   readonly isSample: boolean;
   /** True if the workload was enforced when it sent the page. */
   readonly isEnforced: boolean;
-  readonly #sources: readonly Source[];
-  readonly #numbers: Uint32Array;
-  readonly #rules: readonly string[];
+  /** False if the page's flows can recur without a new page, as with an agent of 0.8.0. */
+  readonly reportsRepeats: boolean;
+  /** True if a flow is ongoing, and the page is not the last of its day or run. */
+  readonly hasOngoing: boolean;
+  #sources: readonly Source[];
+  #numbers: Uint32Array;
+  #rules: readonly string[];
+  /** Ongoing flows count as seen at this time. */
+  #ongoingS = 0;
 
   /** `intern` deduplicates sources, so that equal ones share one object. */
   constructor(record: FlowRecord, intern: Intern, direction: FlowDirection) {
     const { page, parties, labels } = record;
-    const { day, id, untilUnixS, ruleIds, run, sample, mode } = page ?? NO_PAGE;
+    const { day, id, untilUnixS, ruleIds, run, sample, mode, reportsRepeats } = page ?? NO_PAGE;
     const data = flowDataOf(record, direction);
     const { fromUnixS, gaps, flows, flowParties } = data ?? NO_DATA;
     this.direction = direction;
@@ -124,6 +132,8 @@ export class StoredDay {
     this.labels = labels;
     this.run = run;
     this.host = record.host;
+    this.reportsRepeats = reportsRepeats;
+    this.hasOngoing = !this.isFinal && flows.some(({ ongoing }) => ongoing);
     this.#rules = ruleIds;
     this.#sources = flows.map((flow, at) =>
       intern(
@@ -134,10 +144,11 @@ export class StoredDay {
     );
     this.#numbers = new Uint32Array(flows.length * WIDTH);
     for (const [at, flow] of flows.entries()) {
+      const ongoing = flow.ongoing ? ONGOING : 0;
       const row = [
         (flow.protocol << 16) | flow.port,
         Math.min(Number(flow.connections), UINT32_MAX),
-        (Math.min(flow.open, MAX_OPEN) << 8) | (flow.answer << 4) | flow.verdict,
+        (Math.min(flow.open, MAX_OPEN) << 8) | ongoing | (flow.answer << 4) | flow.verdict,
         Math.min(Number(flow.firstUnixS), UINT32_MAX),
         Math.min(Number(flow.lastUnixS), UINT32_MAX),
         flow.deniedBy === 0 ? flow.rule % DENY_RULE : DENY_RULE + (flow.deniedBy % DENY_RULE),
@@ -154,6 +165,11 @@ export class StoredDay {
   /** True if the page belongs to a run that has ended, so that its flows cannot have recurred. */
   get hasEnded(): boolean {
     return (this.run?.endUnixS ?? 0n) !== 0n;
+  }
+
+  /** True if the page reaches the end of its day or run, so that its flows' times are exact. */
+  get isFinal(): boolean {
+    return this.hasEnded || this.untilS >= (this.day + 1) * DAY_S;
   }
 
   /** For the newest page of a run that is over, the latest time at which the guest may have run. */
@@ -187,8 +203,8 @@ export class StoredDay {
         connections: numbers[row + 1] ?? 0,
         open: state >>> 8,
         firstS: numbers[row + 3] ?? 0,
-        lastS: numbers[row + 4] ?? 0,
-        answer: ANSWERS[(state >>> 4) & 0xf] ?? FlowAnswer.UNSPECIFIED,
+        lastS: this.#lastS(row),
+        answer: ANSWERS[(state >>> 4) & 0x7] ?? FlowAnswer.UNSPECIFIED,
         verdict: VERDICTS[state & 0xf] ?? FlowVerdict.UNSPECIFIED,
         rule: ruleIndex < DENY_RULE ? rule : "",
         deniedBy: ruleIndex < DENY_RULE ? "" : rule,
@@ -204,7 +220,22 @@ export class StoredDay {
   }
 
   #isSeen(row: number, sinceS: number): boolean {
-    return (this.#numbers[row + 4] ?? 0) >= sinceS;
+    return this.#lastS(row) >= sinceS;
+  }
+
+  #lastS(row: number): number {
+    const isOngoing = ((this.#numbers[row + 2] ?? 0) & ONGOING) !== 0;
+    return Math.max(this.#numbers[row + 4] ?? 0, isOngoing ? this.#ongoingS : 0);
+  }
+
+  /** Returns the page with its ongoing flows last seen at `untilS`. The two share their packed flows. */
+  ongoingUntil(untilS: number): StoredDay {
+    const copy = Object.assign(new StoredDay(NO_RECORD, noSource, this.direction), this);
+    copy.#sources = this.#sources;
+    copy.#numbers = this.#numbers;
+    copy.#rules = this.#rules;
+    copy.#ongoingS = untilS;
+    return copy;
   }
 
   /**
@@ -233,8 +264,7 @@ export class StoredDay {
     const record = { ...this.#encode("", flows), host: this.host };
     if (record.page && this.isEnforced) record.page.mode = EnforcementMode.ENFORCED;
     const sources = flows.map(({ source }) => source).values();
-    const intern: Intern = (cidr) =>
-      sources.next().value ?? { cidr, party: create(FlowPartySchema) };
+    const intern: Intern = (cidr) => sources.next().value ?? noSource(cidr);
     return new StoredDay(record, intern, this.direction);
   }
 
@@ -263,6 +293,7 @@ export class StoredDay {
         id: BigInt(this.id),
         parts: 1,
         sample: this.isSample,
+        reportsRepeats: this.reportsRepeats,
         ...(this.run && { run: this.run }),
         ruleIds: [...rules.keys()].slice(1),
         untilUnixS: BigInt(this.untilS),
@@ -306,6 +337,11 @@ export type Intern = (
 ) => Source;
 
 const NO_PAGE: FlowPage = create(FlowPageSchema);
+const NO_RECORD: FlowRecord = create(FlowRecordSchema);
+
+function noSource(cidr: string): Source {
+  return { cidr, party: create(FlowPartySchema) };
+}
 
 /** Converts a flow to its protobuf message, without the rules. */
 export function encodeFlow(flow: Omit<ObservedFlow, "rule" | "deniedBy">) {

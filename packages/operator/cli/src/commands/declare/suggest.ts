@@ -20,7 +20,7 @@ import {
   suggestionFormatter,
 } from "../../output/suggestion.ts";
 import { type CommandContext, type Session, withSession } from "../../session.ts";
-import { sinceOption } from "../shared/options.ts";
+import { sinceOption } from "../shared/flow-window.ts";
 
 interface SuggestOptions extends OutputRepoOptions {
   /** Window of observed flows in milliseconds. */

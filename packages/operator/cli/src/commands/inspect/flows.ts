@@ -25,7 +25,7 @@ import { flowTable, LAST_SEEN } from "../../output/flow-table.ts";
 import { foldLine } from "../../output/fold-line.ts";
 import type { Out } from "../../output/out.ts";
 import { type CommandContext, type Session, withSession } from "../../session.ts";
-import { sinceOption } from "../shared/options.ts";
+import { sinceOption } from "../shared/flow-window.ts";
 import { explainFilters, otherDenialsJson, warnOfOtherDenials } from "./flows/flow-notes.ts";
 import { listUnusedRules } from "./flows/unused-rules.ts";
 

@@ -63,13 +63,6 @@ function confirmWithinOption(): Option {
   ).argParser(readDuration);
 }
 
-/** `--since`: how far back to read observed flows, in milliseconds. `usual` is the default. */
-export function sinceOption(usual: string): Option {
-  return new Option("--since <time>", "how far back: 90m, 24h, 7d")
-    .default(readDuration(usual), usual)
-    .argParser(readDuration);
-}
-
 /** `--estate`: reads an exported fleet snapshot instead of the control plane. */
 export function estateOption(): Option {
   return new Option(

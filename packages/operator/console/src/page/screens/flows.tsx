@@ -59,8 +59,9 @@ export function FlowsScreen() {
       )}
       <p class="caption">
         Hosts count by UTC day, so a count covers each whole day on which the flow was seen in this
-        window. A new flow appears within 3 minutes; counts and times can be an hour behind. The
-        verdict is that of the current rules, and "denied" means that the workload is enforced now.
+        window. A flow appears within 3 minutes. While it goes on, its count can be an hour behind.
+        The verdict is that of the current rules, and "denied" means that the workload is enforced
+        now.
       </p>
     </div>
   );

@@ -99,7 +99,7 @@ export async function summaryAnswer(
 
 /** True if the flow-keeper holds sample data. The query selects no flows. */
 export async function sampleAnswer(operator: Operator): Promise<boolean> {
-  const request = { filter: { selector: "sample=none" }, sinceUnixMs: BigInt(Date.now()) };
+  const request = { filter: { selector: "sample=none" } };
   return unwrapResponse("flow.list", await operator.call("flow.list", request)).sample;
 }
 

@@ -14,6 +14,7 @@ import { FlowStore } from "../flow-store.ts";
 import { createTestFleet } from "../testing/test-fleet.ts";
 import { cellFlowLinks } from "./flow-links.ts";
 import { flowCsvAnswer, flowListAnswer, flowStamp } from "./flow-list.ts";
+import { readFlowFilter } from "./flow-matchers.ts";
 
 const PARAMS = {
   selector: "",
@@ -63,6 +64,14 @@ function createSources() {
 describe("the flow table", () => {
   beforeEach(() => void vi.useFakeTimers());
   afterEach(() => void vi.useRealTimers());
+
+  it("refuses a window under four minutes", () => {
+    expect(readFlowFilter({ ...PARAMS, since: "4m" }).problems).toEqual({});
+    expect(readFlowFilter({ ...PARAMS, since: "3m" })).toMatchObject({
+      selection: undefined,
+      problems: { since: expect.stringContaining("the shortest window is 4m") },
+    });
+  });
 
   it("shows only whole workloads while loading, and pauses when no screen asks", async () => {
     const { server, sources, poll } = createSources();

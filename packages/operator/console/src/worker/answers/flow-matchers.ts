@@ -1,3 +1,4 @@
+import { MIN_FLOW_WINDOW_MS, SHORT_FLOW_WINDOW } from "@ringwall/analysis";
 import {
   type FlowMatcher,
   type FlowMatchers,
@@ -51,6 +52,7 @@ export function readFlowFilter(params: FlowParams, fleetView?: FleetView): FlowF
   }
   const windowMs = parseDuration(params.since);
   if (windowMs === undefined) problems.since = "write a time such as 90m, 24h or 7d";
+  else if (windowMs < MIN_FLOW_WINDOW_MS) problems.since = SHORT_FLOW_WINDOW;
   const { workload, outbound, onlyNotAllowed } = params;
   const isValid = windowMs !== undefined && Object.keys(problems).length === 0;
   return {

@@ -735,7 +735,8 @@ export type Heartbeat = Message<"ringwall.v1.Heartbeat"> & {
   driftCount: bigint;
 
   /**
-   * FlowPage.id of the latest transmission that added a flow, gap or day; 0 if none. Ids increase.
+   * FlowPage.id of the latest transmission that added a flow, gap or day, or that was due under
+   * FlowPage.reports_repeats; 0 if none. Ids increase.
    *
    * @generated from field: uint64 flows_id = 6;
    */

@@ -18,6 +18,7 @@ import { HostStatuses } from "./estate/host-statuses.ts";
 import { NetworkPublisher } from "./estate/network-publisher.ts";
 import { RegistryView } from "./estate/registry-view.ts";
 import { DEFAULT_OPTIONS, type FlowOptions } from "./options.ts";
+import { BasePages } from "./pages/base-pages.ts";
 import { FlowLog } from "./pages/flow-log.ts";
 import { checkGuestPage } from "./pages/guest-pages.ts";
 import { PageAssembler } from "./pages/page-assembler.ts";
@@ -46,6 +47,7 @@ class FlowKeeper implements ServiceReducer {
   readonly #writer: PageWriter;
   readonly #trimmer: FlowTrimmer;
   readonly #assembler = new PageAssembler();
+  readonly #bases = new BasePages();
   readonly #writes: readonly Operations[];
   readonly #queries: QueryPools;
   #isReady = false;
@@ -151,7 +153,10 @@ class FlowKeeper implements ServiceReducer {
     return operations;
   }
 
-  *#store(partition: number, request: StoreFlowsRequest): Task<{ stored: boolean }> {
+  *#store(
+    partition: number,
+    request: StoreFlowsRequest,
+  ): Task<{ stored: boolean; isBase?: boolean }> {
     const { workload, guestPage } = request;
     if (partitionOf(workload) !== partition) return { stored: false };
     const host = guestPage === undefined ? "" : request.host;
@@ -160,11 +165,12 @@ class FlowKeeper implements ServiceReducer {
     }
     // Only guests have runs. A host that could name one could also hide its gaps.
     const part = guestPage ?? (request.page && { ...request.page, run: undefined });
-    const page = part && this.#assembler.add(workload, part);
+    const sent = part && this.#assembler.add(workload, part);
+    const page = sent && this.#bases.complete(workload, sent);
     if (page === undefined) return { stored: false };
     try {
       yield* this.#writer.store(workload, page, host);
-      return { stored: true };
+      return { stored: true, isBase: this.#bases.keep(workload, page) };
     } catch (error) {
       const reason = messageOf(error);
       this.#context.outbox.count("ringwall_flow_pages_total", { result: "failed" });

@@ -76,7 +76,7 @@ it("bounds a page and its parts when all names are long", async () => {
     names,
     Array.from({ length: 2000 }, (_, port) => ({ ...KEY, port })),
   );
-  const parts = encodePageParts(dayReport(new DayPage(0, 0), journal.today), 1n);
+  const parts = encodePageParts({ report: dayReport(new DayPage(0, 0), journal.today), id: 1n });
   expect(parts.flatMap(({ outboundFlows }) => outboundFlows)).toHaveLength(2000);
   expect(parts.length).toBeLessThan(6);
   for (const part of parts) expect(toBinary(FlowPageSchema, part).length).toBeLessThan(192 * 1024);

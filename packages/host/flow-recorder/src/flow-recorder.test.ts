@@ -26,10 +26,13 @@ describe("FlowRecorder", () => {
   let recorder: FlowRecorder;
   let stored: FlowJournal;
   let policy: InstalledPolicy | undefined;
+  /** What the flow-keeper does with a page: hold it as a base, only store it, or lose it. */
+  let keeper: "holds" | "stores" | "loses";
 
   beforeEach(() => {
     stored = new FlowJournal("b");
     policy = undefined;
+    keeper = "stores";
     counted = [];
     clock = new HandClock();
     [members, fault, pages, logged] = [[], "", [], []];
@@ -58,7 +61,7 @@ describe("FlowRecorder", () => {
     return { kernel, file, boot: "b", alwaysAccept: [] };
   }
 
-  async function start(from: FlowSource | undefined = source(), isStored = true): Promise<void> {
+  async function start(from: FlowSource | undefined = source()): Promise<void> {
     recorder = new FlowRecorder({
       workload: "web",
       source: from,
@@ -71,7 +74,8 @@ describe("FlowRecorder", () => {
         reach = told;
         if (part === undefined) return;
         pages.push(part);
-        if (isStored) recorder.onStored(part.day, part.id);
+        if (keeper !== "loses" && part.part === part.parts - 1)
+          recorder.onStored({ ...part, isBase: keeper === "holds" });
       },
     });
     await clock.pass(0);
@@ -181,6 +185,49 @@ describe("FlowRecorder", () => {
     expect(polls).toBe(3);
   });
 
+  describe("with 10,000 flows", () => {
+    beforeEach(async () => {
+      keeper = "holds";
+      members = Array.from({ length: 10_000 }, (_, port) => ({ ...WEB, protocol: 132, port }));
+      await start();
+      await clock.pass(1000);
+    });
+
+    /** Passes a minute with these new flows, and returns the flows that were sent. */
+    async function sentWith(...added: FlowTableEntry[]) {
+      members = [...members, ...added];
+      pages = [];
+      await clock.pass(MINUTE_MS + 1000);
+      return pages.flatMap(({ flows }) => flows);
+    }
+
+    it("sends only the changes, within a minute", async () => {
+      const baseId = reach.id;
+      members = members.with(7, { ...WEB, protocol: 132, port: 7, packets: 3 });
+      expect((await sentWith(WEB)).map(({ port, connections }) => [port, connections])).toEqual([
+        [7, 3n],
+        [53, 1n],
+      ]);
+      expect(pages).toMatchObject([{ id: reach.id, baseId }]);
+      expect(await sentWith()).toEqual([]);
+    });
+
+    it("sends the whole page a minute after changes were lost, and then backs off", async () => {
+      keeper = "loses";
+      expect(await sentWith(WEB)).toHaveLength(1);
+      expect(await sentWith()).toHaveLength(10_001);
+      expect(pages[0]?.baseId).toBe(0n);
+      expect(await sentWith({ ...WEB, port: 54 })).toEqual([]);
+      expect(reach.untilS).toBeLessThan(MORNING_S + 180);
+    });
+
+    it("sends no changes to a flow-keeper that holds no base", async () => {
+      keeper = "stores";
+      await sentWith(WEB);
+      expect(await sentWith({ ...WEB, port: 54 })).toHaveLength(10_002);
+    });
+  });
+
   it("resends a page within about ten minutes when a new policy changes its verdicts", async () => {
     members = [WEB];
     await start();
@@ -195,7 +242,8 @@ describe("FlowRecorder", () => {
   });
 
   it("resends an unacknowledged page with exponential backoff", async () => {
-    await start(source(), false);
+    keeper = "loses";
+    await start();
     const counts: number[] = [];
     for (const minutes of [1, 1, 4, 8]) {
       await clock.pass(minutes * MINUTE_MS);
@@ -336,7 +384,8 @@ describe("FlowRecorder", () => {
   });
 
   it("records flows under the correct day after a clock that was days ahead is corrected", async () => {
-    await start(source(), false);
+    keeper = "loses";
+    await start();
     clock.aheadMs = 5 * DAY_S * 1000;
     await clock.pass(2 * MINUTE_MS);
     clock.aheadMs = 0;

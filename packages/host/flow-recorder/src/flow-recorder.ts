@@ -9,10 +9,10 @@ import type { InstalledPolicy } from "./installed-policy.ts";
 import { DAY_S, DayPage, dayOf, keysOf } from "./journal/day-page.ts";
 import { type DayReport, dayReport } from "./journal/day-report.ts";
 import { FlowJournal } from "./journal/flow-journal.ts";
-import { encodePageParts } from "./journal/page-messages.ts";
+import { encodePageParts, type Transmission } from "./journal/page-messages.ts";
 import { type RecorderEnv, RecordingLoop } from "./recording-loop.ts";
 import { withDialledPorts } from "./redirected-flows.ts";
-import type { FlowWatermark } from "./send-schedule.ts";
+import type { FlowWatermark, StoredPage } from "./send-schedule.ts";
 import { SendSchedule } from "./send-schedule.ts";
 import type { FlowKey } from "./tables/parse-flow-table.ts";
 
@@ -85,8 +85,9 @@ export class FlowRecorder {
    * Handles the acknowledgement that a page is stored. Drops the page if it is final for a finished
    * day.
    */
-  onStored(day: number, id: bigint): void {
-    if (this.#schedule?.acknowledge(day, id) !== true) return;
+  onStored(stored: StoredPage): void {
+    if (this.#schedule?.acknowledge(stored) !== true) return;
+    const { day } = stored;
     const page = this.#journal.pages.find((each) => each.day === day);
     if (page !== undefined && this.#schedule.isSent(this.#reportOf(page))) {
       this.#journal.dropPage(day);
@@ -176,7 +177,7 @@ export class FlowRecorder {
       hasRoutes: record !== undefined && ownRoutes(record.policy).length > 0,
       atMs: clock.monotonicMs(),
     });
-    const parts = due.flatMap(({ report, id }) => this.#encodeWithVerdicts(report, id));
+    const parts = due.flatMap((each) => this.#encodeWithVerdicts(each));
     send(schedule.watermark);
     for (const part of parts) {
       if (this.loop.isStopped) return;
@@ -194,10 +195,11 @@ export class FlowRecorder {
     );
   }
 
-  #encodeWithVerdicts(report: DayReport, id: bigint): readonly FlowPage[] {
+  #encodeWithVerdicts(transmission: Transmission): readonly FlowPage[] {
+    const { report } = transmission;
     const { policy, source } = this.#deps;
     const record = policy();
-    if (record === undefined) return encodePageParts(report, id);
+    if (record === undefined) return encodePageParts(transmission);
     const evaluate = (
       keys: readonly FlowKey[],
       direction: RuleDirection = RuleDirection.INBOUND,
@@ -212,11 +214,14 @@ export class FlowRecorder {
     const inbound = isCovered
       ? withDialledPorts(report.inbound, redirects.flows, evaluate)
       : report.inbound;
-    return encodePageParts({ ...report, inbound }, id, {
-      record,
-      inbound: evaluate(keysOf(inbound)),
-      outbound: evaluate(keysOf(report.outbound), RuleDirection.OUTBOUND),
-    });
+    return encodePageParts(
+      { ...transmission, report: { ...report, inbound } },
+      {
+        record,
+        inbound: evaluate(keysOf(inbound)),
+        outbound: evaluate(keysOf(report.outbound), RuleDirection.OUTBOUND),
+      },
+    );
   }
 
   #nowS(): number {

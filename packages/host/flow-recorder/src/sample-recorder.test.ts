@@ -58,7 +58,7 @@ describe("SampleRecorder", () => {
     const { state, recorder } = start();
     await state.clock.pass(2_000);
     const [lost, ...stored] = state.pages.splice(0).reverse();
-    for (const { day, id } of stored) recorder.onStored(day, id);
+    for (const { day, id } of stored) recorder.onStored({ day, id, isBase: false });
     await state.clock.pass(12_000);
     expect(state.pages.map(({ day }) => day)).toEqual([lost?.day]);
   });

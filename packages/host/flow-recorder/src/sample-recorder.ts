@@ -7,6 +7,7 @@ import { dayReport } from "./journal/day-report.ts";
 import { nextPageId } from "./journal/flow-journal.ts";
 import { encodePageParts } from "./journal/page-messages.ts";
 import { type SampleFlow, samplePage } from "./sample-flows.ts";
+import type { StoredPage } from "./send-schedule.ts";
 
 /** Days before today that have a page, so that the default window of a check has no gap. */
 const PAST_DAYS = 7;
@@ -50,7 +51,7 @@ export class SampleRecorder {
   }
 
   /** Handles the acknowledgement that a page is stored. */
-  onStored(day: number, id: bigint): void {
+  onStored({ day, id }: StoredPage): void {
     const sent = this.#sent.get(day);
     if (sent?.id === id) sent.retryAtMs = Number.POSITIVE_INFINITY;
   }
@@ -92,10 +93,13 @@ export class SampleRecorder {
         { workload, day, startDay: this.#startDay, untilS },
       );
     const [inbound, outbound] = [pageOf(false), pageOf(true)];
-    return encodePageParts(dayReport(inbound, outbound), id, {
-      record,
-      inbound: evaluateFlows(record.policy, [], keysOf(inbound)),
-      outbound: evaluateFlows(record.policy, [], keysOf(outbound), RuleDirection.OUTBOUND),
-    });
+    return encodePageParts(
+      { report: dayReport(inbound, outbound), id },
+      {
+        record,
+        inbound: evaluateFlows(record.policy, [], keysOf(inbound)),
+        outbound: evaluateFlows(record.policy, [], keysOf(outbound), RuleDirection.OUTBOUND),
+      },
+    );
   }
 }

@@ -1,6 +1,9 @@
+import type { FlowsStored } from "@ringwall/wire";
 import { rateLimitDelayMs } from "./flow-collector.ts";
 import type { DayPage } from "./journal/day-page.ts";
 import type { DayReport } from "./journal/day-report.ts";
+import { PageChanges } from "./journal/page-changes.ts";
+import type { Transmission } from "./journal/page-messages.ts";
 
 /** A watermark for the flow pages sent so far. */
 export interface FlowWatermark {
@@ -9,6 +12,9 @@ export interface FlowWatermark {
   /** Unix time in seconds up to which every new flow is in that send or an earlier one. */
   readonly untilS: number;
 }
+
+/** The control plane's acknowledgement of a page. */
+export type StoredPage = Pick<FlowsStored, "day" | "id" | "isBase">;
 
 /** Interval at which an unchanged page is resent. */
 const RESEND_INTERVAL_MS = 3_600_000;
@@ -33,6 +39,9 @@ interface SentPage {
   readonly policyDigest: string | undefined;
   /** Delay until the page is resent even if it is unchanged. */
   readonly againMs: number;
+  /** The least delay until the whole page is sent. */
+  readonly restMs: number;
+  readonly changes: PageChanges;
 }
 
 /** A workload's pages at one moment. */
@@ -64,16 +73,19 @@ export class SendSchedule {
   }
 
   /** Returns the reports that are due with their page ids, and counts them as sent. */
-  takeDue({ reports, today, policyDigest, hasRoutes, atMs }: PagesToSend) {
-    const due: { readonly report: DayReport; readonly id: bigint }[] = [];
+  takeDue({ reports, today, policyDigest, hasRoutes, atMs }: PagesToSend): Transmission[] {
+    const due: Transmission[] = [];
+    for (const day of this.#sent.keys())
+      if (!reports.some(({ inbound }) => inbound.day === day)) this.#sent.delete(day);
     for (const report of reports) {
       const { inbound: page, news, longer } = report;
       const sent = this.#sent.get(page.day);
       const isNews = sent?.news !== news;
-      // Outbound flows do not count. They would delay inbound evidence on hosts that call many addresses.
-      const restMs = rateLimitDelayMs(page.flows.size * FLOW_BYTES);
+      const changes = sent?.changes ?? new PageChanges();
+      const hasBase = changes.baseId !== 0n;
+      const restMs = hasBase ? 0 : (sent?.restMs ?? 0);
       const isSame = sent?.longer === longer && sent.policyDigest === policyDigest;
-      const againMs = isSame ? sent.againMs : UPDATE_RESEND_MS;
+      const againMs = Math.min(sent?.againMs ?? RETRY_MS, isSame ? Infinity : UPDATE_RESEND_MS);
       const calls = hasRoutes ? countConnections(report.outbound) : 0;
       const hasDoubled = calls >= Math.max(MIN_CALLS_TO_RESEND, 2 * (sent?.calls ?? 0));
       // A page that was sent before the first policy has no verdicts.
@@ -81,10 +93,15 @@ export class SendSchedule {
       const pauseMs = isNews || hasDoubled || hasFirstVerdicts ? restMs : Math.max(restMs, againMs);
       if (sent !== undefined && atMs - sent.atMs < pauseMs) continue;
       const id = this.#nextId();
-      const nextMs = isNews ? RETRY_MS : Math.min(againMs * 2, RESEND_INTERVAL_MS);
-      this.#sent.set(page.day, { id, atMs, news, longer, calls, policyDigest, againMs: nextMs });
+      const retryMs = isNews ? RETRY_MS : Math.min(againMs * 2 || RETRY_MS, RESEND_INTERVAL_MS);
+      // If changes are not acknowledged, their base may be lost, so the whole page follows at once.
+      // Outbound flows do not count. They would delay inbound evidence on hosts that call many addresses.
+      const delays = hasBase
+        ? { againMs: 0, restMs: 0 }
+        : { againMs: retryMs, restMs: rateLimitDelayMs(page.flows.size * FLOW_BYTES) };
+      this.#sent.set(page.day, { id, atMs, news, longer, calls, policyDigest, changes, ...delays });
       if (isNews && page === today) this.#watermark = { ...this.#watermark, id };
-      due.push({ report, id });
+      due.push({ report, id, changes });
     }
     if (reports.every((report) => this.isSent(report))) {
       this.#watermark = { ...this.#watermark, untilS: today?.untilS ?? 0 };
@@ -93,9 +110,10 @@ export class SendSchedule {
   }
 
   /** Handles the acknowledgement of a page. Returns false if that page is not the last one sent. */
-  acknowledge(day: number, id: bigint): boolean {
+  acknowledge({ day, id, isBase }: StoredPage): boolean {
     const sent = this.#sent.get(day);
     if (sent?.id !== id) return false;
+    if (isBase) sent.changes.baseId = id;
     this.#sent.set(day, { ...sent, againMs: RESEND_INTERVAL_MS });
     return true;
   }

@@ -68,13 +68,13 @@ export class FlowForwarder {
       this.#count("dropped");
       return;
     }
-    const { error, stored } = answer;
+    const { error, stored, isBase } = answer;
     this.#count(error === undefined ? "passed" : "refused");
     if (stored) {
       const { day, id } = page;
       this.#downs.sendFlowsStored(
         session,
-        toBinary(FlowsStoredSchema, create(FlowsStoredSchema, { day, id, guest })),
+        toBinary(FlowsStoredSchema, create(FlowsStoredSchema, { day, id, guest, isBase })),
       );
     }
   }

@@ -60,21 +60,22 @@ export class PageAssembler {
   }
 }
 
-/** Concatenates parts, renumbering rule indexes because each part has its own `ruleIds`. */
-function joinParts(parts: readonly FlowPage[]): FlowPage {
-  const [ruleIds, flows, outboundFlows]: [string[], Flow[], Flow[]] = [[], [], []];
-  for (const part of parts) {
-    const offset = ruleIds.length;
-    const shift = (index: number) => (index === 0 ? 0 : index + offset);
-    const renumber = (flow: Flow) => ({
-      ...flow,
-      rule: shift(flow.rule),
-      deniedBy: shift(flow.deniedBy),
+/** Concatenates the flows of pages under the first one's header. Each has its own `ruleIds`, so rules are renumbered. */
+export function joinParts(parts: readonly FlowPage[]): FlowPage {
+  const rules = new Map<string, number>();
+  const join = (field: "flows" | "outboundFlows"): Flow[] =>
+    parts.flatMap((part) => {
+      const renumber = (index: number) => {
+        const id = part.ruleIds[index - 1];
+        return id === undefined ? 0 : rules.getOrInsert(id, rules.size + 1);
+      };
+      return part[field].map((flow) => ({
+        ...flow,
+        rule: renumber(flow.rule),
+        deniedBy: renumber(flow.deniedBy),
+      }));
     });
-    for (const id of part.ruleIds) ruleIds.push(id);
-    for (const flow of part.flows) flows.push(renumber(flow));
-    for (const flow of part.outboundFlows) outboundFlows.push(renumber(flow));
-  }
+  const [flows, outboundFlows] = [join("flows"), join("outboundFlows")];
   const [first = create(FlowPageSchema)] = parts;
-  return { ...first, part: 0, parts: 1, flows, outboundFlows, ruleIds };
+  return { ...first, part: 0, parts: 1, flows, outboundFlows, ruleIds: [...rules.keys()] };
 }

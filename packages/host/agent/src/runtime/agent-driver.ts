@@ -367,8 +367,8 @@ export class AgentDriver {
         });
         break;
       case "flows-stored":
-        if (effect.guest === undefined) this.#recorder?.onStored(effect.day, effect.id);
-        else this.#guestRecorder?.onStored(effect.guest, effect.day, effect.id);
+        if (effect.guest === undefined) this.#recorder?.onStored(effect);
+        else this.#guestRecorder?.onStored(effect.guest, effect);
         break;
       case "fleet-networks":
         if (this.#recorder instanceof FlowRecorder && this.#recorder.onFleetNetworks(effect.cidrs))

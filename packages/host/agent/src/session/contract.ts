@@ -125,6 +125,8 @@ export interface FlowsStoredEffect {
   readonly guest?: string;
   readonly day: number;
   readonly id: bigint;
+  /** True if the next page of that day need only have the changes. */
+  readonly isBase: boolean;
 }
 
 /** Passes the public prefixes in which workloads live to the flow recorders. */

@@ -295,8 +295,8 @@ export class Link {
     } else if (body.case === "directive") {
       this.#onDirective(body.value);
     } else if (body.case === "flowsStored") {
-      const { day, id, guest } = body.value;
-      this.#out.push({ kind: "flows-stored", day, id, ...(guest !== "" && { guest }) });
+      const { day, id, guest, isBase } = body.value;
+      this.#out.push({ kind: "flows-stored", day, id, isBase, ...(guest !== "" && { guest }) });
     } else if (down.seq <= phase.lastSeq) {
       this.count("agent_repeated_downs_total");
     } else if (down.seq !== phase.lastSeq + 1n || this.#listener.isFull(down)) {

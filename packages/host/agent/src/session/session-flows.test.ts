@@ -27,7 +27,7 @@ describe("AgentSession and flow pages", () => {
 
   it("reports which guest a stored page is about", () => {
     const bench = opened();
-    const value = { day: 20_000, id: 7n, guest: "web" };
+    const value = { day: 20_000, id: 7n, guest: "web", isBase: true };
     bench.down({ body: { case: "flowsStored", value } });
     expect(bench.effects.at(-1)).toEqual({ kind: "flows-stored", ...value });
   });
@@ -35,7 +35,12 @@ describe("AgentSession and flow pages", () => {
   it("reports a stored page without affecting the push sequence", () => {
     const bench = opened();
     bench.down({ body: { case: "flowsStored", value: { day: 20_000, id: 7n } } });
-    expect(bench.effects.at(-1)).toEqual({ kind: "flows-stored", day: 20_000, id: 7n });
+    expect(bench.effects.at(-1)).toEqual({
+      kind: "flows-stored",
+      day: 20_000,
+      id: 7n,
+      isBase: false,
+    });
     expect(bench.session.status.phase).toBe("open");
   });
 });

@@ -129,7 +129,7 @@ describe("GuestFlowRecorder", () => {
           if (body.case === "guestFlows") watermarks = body.value.guests;
           if (body.case !== "flows") return;
           pages.push({ ...body.value, guest });
-          recorder.onStored(guest, body.value.day, body.value.id);
+          recorder.onStored(guest, { ...body.value, isBase: false });
         },
       },
     });

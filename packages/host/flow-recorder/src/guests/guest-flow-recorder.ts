@@ -7,7 +7,7 @@ import type { InstalledPolicy } from "../installed-policy.ts";
 import { dayOf } from "../journal/day-page.ts";
 import { nextPageId } from "../journal/flow-journal.ts";
 import { type RecorderEnv, RecordingLoop } from "../recording-loop.ts";
-import { SendSchedule } from "../send-schedule.ts";
+import { SendSchedule, type StoredPage } from "../send-schedule.ts";
 import { TableReader } from "../table-reader.ts";
 import type { BoundGuests } from "./bound-guests.ts";
 import { type BypassStatus, bypassOf } from "./bypass-status.ts";
@@ -95,10 +95,11 @@ export class GuestFlowRecorder {
   }
 
   /** Handles the acknowledgement of a page. Drops the page if it is final, and a run with its last. */
-  onStored(guest: string, day: number, id: bigint): void {
+  onStored(guest: string, stored: StoredPage): void {
+    const { day } = stored;
     for (const run of this.#ledger.runs) {
       const schedule = run.identity.workload === guest ? this.#schedules.get(run) : undefined;
-      if (schedule?.acknowledge(day, id) !== true) continue;
+      if (schedule?.acknowledge(stored) !== true) continue;
       const reports = run.reports();
       const report = reports.find(({ inbound }) => inbound.day === day);
       if (report === undefined || !schedule.isSent(report)) return;
@@ -234,7 +235,7 @@ export class GuestFlowRecorder {
         hasRoutes: Boolean(run.policy?.policy.outboundRoutes.length),
         atMs: clock.monotonicMs(),
       });
-      for (const part of due.flatMap(({ report, id }) => run.encode(report, id))) {
+      for (const part of due.flatMap((each) => run.encode(each))) {
         if (this.loop.isStopped) return;
         link.send(run.identity.workload, { case: "flows", value: part });
         await this.loop.pause(PART_PAUSE_MS);

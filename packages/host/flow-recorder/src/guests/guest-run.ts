@@ -6,7 +6,7 @@ import type { InstalledPolicy } from "../installed-policy.ts";
 import { DayPage, dayOf, keysOf } from "../journal/day-page.ts";
 import { type DayReport, dayReport } from "../journal/day-report.ts";
 import { FlowJournal } from "../journal/flow-journal.ts";
-import { encodePageParts } from "../journal/page-messages.ts";
+import { encodePageParts, type Transmission } from "../journal/page-messages.ts";
 
 /** What identifies a run. It does not change while the run lasts. */
 export interface RunIdentity {
@@ -72,7 +72,8 @@ export class GuestRun {
   }
 
   /** Encodes a report with the verdicts of the guest's policy. Traffic that always passes is not recorded. */
-  encode(report: DayReport, id: bigint): readonly FlowPage[] {
+  encode(transmission: Transmission): readonly FlowPage[] {
+    const { report } = transmission;
     const record = this.policy;
     const verdicts = record && {
       record,
@@ -86,6 +87,6 @@ export class GuestRun {
       outbound: evaluateFlows(record.policy, [], keysOf(report.outbound), RuleDirection.OUTBOUND),
     };
     const run = this.message();
-    return encodePageParts(report, id, verdicts).map((part) => ({ ...part, run }));
+    return encodePageParts(transmission, verdicts).map((part) => ({ ...part, run }));
   }
 }

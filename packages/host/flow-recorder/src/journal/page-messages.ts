@@ -16,6 +16,7 @@ import type { InstalledPolicy } from "../installed-policy.ts";
 import type { FlowKey } from "../tables/parse-flow-table.ts";
 import { DayPage, nameBytes, type ObservedFlow, type RecordingGap } from "./day-page.ts";
 import type { DayReport } from "./day-report.ts";
+import type { PageChanges, PageRow } from "./page-changes.ts";
 
 /** Target size of a part. It leaves room for the other fields within the 192 KiB limit. */
 const PART_BYTES = 160 * 1024;
@@ -41,7 +42,7 @@ class PagePart {
   readonly rules = new Map<string, number>();
   bytes = 0;
 
-  add(direction: "inbound" | "outbound", flow: ObservedFlow, evaluation: FlowEvaluation): void {
+  add({ direction, flow, evaluation }: PageRow): void {
     const { verdict, ruleId, deniedBy } = evaluation;
     const message = encodeFlow(flow);
     this.flows[direction].push({
@@ -63,27 +64,42 @@ class PagePart {
   }
 }
 
+/** One transmission of a report. Without `changes`, it has the whole page. */
+export interface Transmission {
+  readonly report: DayReport;
+  readonly id: bigint;
+  readonly changes?: PageChanges;
+}
+
 /** Encodes a report as one or more size-limited messages. Pass `verdicts` if a policy is installed. */
 export function encodePageParts(
-  report: DayReport,
-  id: bigint,
+  { report, id, changes }: Transmission,
   verdicts?: PageVerdicts,
 ): readonly FlowPage[] {
+  const all = (["outbound", "inbound"] as const).flatMap((direction) =>
+    [...(report[direction]?.flows.values() ?? [])].map(
+      (flow, at): PageRow => ({
+        direction,
+        flow,
+        evaluation: verdicts?.[direction][at] ?? NOT_EVALUATED,
+      }),
+    ),
+  );
+  const { baseId, rows } = changes?.take(all) ?? { baseId: 0n, rows: all };
   let last = new PagePart();
   const parts = [last];
-  for (const direction of ["outbound", "inbound"] as const) {
-    for (const [at, flow] of [...(report[direction]?.flows.values() ?? [])].entries()) {
-      if (last.bytes > PART_BYTES) {
-        last = new PagePart();
-        parts.push(last);
-      }
-      last.add(direction, flow, verdicts?.[direction][at] ?? NOT_EVALUATED);
+  for (const row of rows) {
+    if (last.bytes > PART_BYTES) {
+      last = new PagePart();
+      parts.push(last);
     }
+    last.add(row);
   }
   const header = encodePageHeader(report.inbound, verdicts?.record);
   return parts.map(({ flows, rules }, part) => ({
     ...header,
     id,
+    baseId,
     part,
     parts: parts.length,
     reportsRepeats: true,

@@ -100,7 +100,7 @@ export function unknownRepeats(days: readonly StoredDay[], { sinceS, untilS }: S
   const gaps: FlowGap[] = [];
   const page = days.at(-1);
   if (page === undefined || page.reportsRepeats || page.isFinal) return gaps;
-  if (page.flows().some(({ lastS }) => lastS < sinceS))
+  if ([...page.sources(sinceS)].length < page.size)
     addGap(gaps, Math.max(sinceS, page.untilS), untilS, FlowGapKind.REPEATS_UNKNOWN);
   return gaps;
 }

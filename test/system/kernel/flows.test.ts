@@ -205,8 +205,6 @@ kernelSuite("recorded flows", () => {
     await sendRaw(friend, server, 112);
     await sendRaw(server, friend, 112);
     await sendRaw(friend, server, 112, 4);
-    // A higher count alone does not make the agent send its page again, but a new flow does.
-    await sendRaw(friend, server, 113);
     await server.enforce(policy);
     expect(await witness.told(`${friend.cidr()} 112 0`, ({ count }) => count > 1)).toMatchObject({
       verdict: "NOT_ALLOWED",

@@ -19,7 +19,7 @@ interface UnknownSource {
 
 /**
  * The newest unknown sources of each stored page. A workload can call before it is registered, and
- * a host does not send the page again for an hour unless it has new flows.
+ * a host does not send the page again for an hour while its flows are steady.
  */
 export class UnknownSources {
   readonly #bySubject = new Map<string, readonly UnknownSource[]>();

@@ -31,17 +31,19 @@ export function lastTickWithin(periodMs: number, nowMs: number): number {
 export function afterTick(periodMs: number, call: () => void, keepsAlive = true): () => void {
   const nowMs = performance.now();
   const dueMs = lastTickWithin(periodMs, nowMs);
-  const tick = ticks.getOrInsertComputed(dueMs, () => {
-    const delayMs = Math.min(Math.ceil(dueMs - nowMs), periodMs);
-    return { timer: setTimeout(fire, delayMs, dueMs).unref(), waiters: new Set() };
-  });
+  const delayMs = Math.min(Math.ceil(dueMs - nowMs), periodMs);
+  const tick: Tick = ticks.get(dueMs) ?? {
+    timer: setTimeout(fire, delayMs, dueMs).unref(),
+    waiters: new Set(),
+  };
+  ticks.set(dueMs, tick);
   const { timer, waiters } = tick;
   const waiter = { call, keepsAlive };
   waiters.add(waiter);
   if (keepsAlive) timer.ref();
   return () => {
     waiters.delete(waiter);
-    if (!waiters.values().some((each) => each.keepsAlive)) timer.unref();
+    if (![...waiters].some((each) => each.keepsAlive)) timer.unref();
     if (waiters.size > 0 || ticks.get(dueMs) !== tick) return;
     clearTimeout(timer);
     ticks.delete(dueMs);

@@ -1,4 +1,4 @@
-import { MIN_FLOW_WINDOW_MS, SHORT_FLOW_WINDOW } from "@ringwall/analysis";
+import { MIN_FLOW_WINDOW_MS, SHORT_FLOW_WINDOW } from "@ringwall/client";
 import { FLOW_DAYS } from "@ringwall/streams";
 import { InvalidArgumentError, Option } from "commander";
 import { readDuration } from "./options.ts";

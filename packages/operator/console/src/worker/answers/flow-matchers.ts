@@ -1,16 +1,17 @@
-import { MIN_FLOW_WINDOW_MS, SHORT_FLOW_WINDOW } from "@ringwall/analysis";
 import {
   type FlowMatcher,
   type FlowMatchers,
   type FlowSelection,
   flowMatchers,
   type LoadedFlows,
+  MIN_FLOW_WINDOW_MS,
   parseDuration,
   peerMatcher,
   peerNeedsFleet,
   portMatcher,
   recorderNeedsFleet,
   recorderSelector,
+  SHORT_FLOW_WINDOW,
   withRecordedWorkloads,
 } from "@ringwall/client";
 import type { FlowFilterProblems, FlowParams } from "../../shared/flows.ts";

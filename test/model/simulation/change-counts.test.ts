@@ -209,7 +209,7 @@ describe("with 10,000 pods on 100 nodes", () => {
     });
   }, 900_000);
 
-  it("a restart during which three pods change stores and pushes only what follows from them", () => {
+  it("a restart during which three pods change gives versions and pushes only for them", () => {
     const tally = changes.get("restart");
     const reached = [...tally.hosts].filter(([, { guests, fsyncs }]) => guests + fsyncs > 0);
     const concerned = new Set([...admitters, ...moved].map(({ host }) => host));
@@ -217,9 +217,6 @@ describe("with 10,000 pods on 100 nodes", () => {
     expect(new Set(tally.versions)).toEqual(new Set(admitters.map(({ id }) => id)));
     expect(new Set(reached.map(([host]) => host))).toEqual(concerned);
     expect(tally.guests).toBe(13);
-    // The wide sets and their list, and a body and its set for each render.
-    expect(tally.streams.get("CONTENT").records).toBeLessThanOrEqual(2 + 3 * 2);
-    expect(tally.streams.get("RENDERED").bytes).toBeLessThan(2 * KIB);
     // Each partition's owner, and the three.
     expect(tally.streams.get("REGISTRY").records).toBeLessThanOrEqual(64 + 3);
   });

@@ -3,7 +3,7 @@ import type { BodyChanges, ContentObject, Engine } from "@ringwall/engine";
 import type { Content } from "@ringwall/rendered";
 import type { Inputs } from "@ringwall/wire";
 import type { RendererContext } from "../context.ts";
-import type { VersionedBodies } from "../log/versioned-bodies.ts";
+import { VersionedBodies } from "./versioned-bodies.ts";
 import { WantedBody } from "./wanted-body.ts";
 import { WholeBodies } from "./whole-bodies.ts";
 
@@ -32,9 +32,10 @@ export class RefusedWorkloads {
   readonly #amended = new Map<string, Content>();
   #hasSeenQuarantine = false;
 
-  constructor(context: RendererContext, versioned: VersionedBodies) {
+  /** `revisit` is called with workloads for which `amend` may have a new result. */
+  constructor(context: RendererContext, revisit: (workloads: readonly string[]) => void) {
     this.#context = context;
-    this.#versioned = versioned;
+    this.#versioned = new VersionedBodies(context, revisit);
     this.#whole = new WholeBodies(context);
   }
 

@@ -18,6 +18,13 @@ const LAST_SECOND = Date.UTC(10_000, 0) / 1000 - 1;
 
 describe("readUp", () => {
   it.each<[string, number, (n: number) => Body]>([
+    ["a guest's digest", 32, (n) => claiming({ inForce: new Uint8Array(n) })],
+    ["a closing's commit", 32, (n) => claiming({ closingInputs: { commitId: new Uint8Array(n) } })],
+    [
+      "claimed wide sets",
+      32,
+      (n) => claiming({ claim: { inputs: { wideSets: new Uint8Array(n) } } }),
+    ],
     ["a claimed version", SAFE, (n) => ({ case: "hello", value: { appliedVersion: BigInt(n) } })],
     [
       "a commit id",

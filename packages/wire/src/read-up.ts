@@ -1,5 +1,6 @@
 import { fromBinary } from "@bufbuild/protobuf";
 import type { FlowPage } from "./gen/ringwall/v1/flow_pb.ts";
+import type { Inputs } from "./gen/ringwall/v1/inputs_pb.ts";
 import {
   type GuestAck,
   type GuestClaims,
@@ -89,9 +90,13 @@ function isHelloWithinLimits({
   return (
     areProblemsWithinLimits(problems) &&
     appliedVersion <= MOST.number &&
-    (inputs?.commitId.length ?? 0) <= MOST.digestBytes &&
+    areInputsWithinLimits(inputs) &&
     Math.max(refusedDetail.length, agentVersion.length) <= MOST.detail
   );
+}
+
+function areInputsWithinLimits(inputs: Inputs | undefined): boolean {
+  return Math.max(inputs?.commitId.length ?? 0, inputs?.wideSets?.length ?? 0) <= MOST.digestBytes;
 }
 
 function isAckWithinLimits({ version, detail, problems }: PolicyAck): boolean {
@@ -117,8 +122,9 @@ function areClaimsWithinLimits({ claims, total }: GuestClaims): boolean {
     total <= MOST.guestsPerHost &&
     claims.length <= MOST.guestsPerMessage &&
     claims.every(
-      ({ workload, instance, claim, inForce }) =>
+      ({ workload, instance, claim, closingInputs, inForce }) =>
         isIdWithinLimits(workload) &&
+        areInputsWithinLimits(closingInputs) &&
         inForce.length <= MOST.digestBytes &&
         instance.length <= MOST.guestInstance &&
         (claim === undefined || isClaimWithinLimits(claim)),

@@ -39,7 +39,7 @@ export function claimGuests(
   const { latest, refusals, closings } = installer;
   const enforces = (workload: string) => installer.enforces(workload);
   const closed = [...closings].flatMap(([workload, inputs]) => (inputs ? workload : []));
-  // Enforced and closed guests come first, because only its claim protects a guest from being weakened.
+  // Enforced and closed guests come first, because only a claim protects a guest from being weakened.
   const rank = (workload: string): number => Number(enforces(workload) || closings.has(workload));
   const workloads = [...new Set([...closed, ...latest.guests.keys(), ...refusals.keys()])]
     .sort((a, b) => rank(b) - rank(a))

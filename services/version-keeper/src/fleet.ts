@@ -13,6 +13,7 @@ import {
   nextWorkload,
   RegistryFollower,
   readWorkload,
+  WorkloadDecoder,
 } from "@ringwall/streams";
 import type { CommitPlace, WorkloadRecord } from "@ringwall/wire";
 import type { KeeperLogs } from "./context.ts";
@@ -28,6 +29,7 @@ export class Fleet {
   readonly #context: KeeperLogs;
   readonly #follower: RegistryFollower;
   readonly #workloads = new Map<string, RegisteredWorkload>();
+  readonly #decoder = new WorkloadDecoder(() => this.#workloads.size);
   readonly #cluster: ClusterRecords;
   /** The last result of `workloads`, and the number of changes since. */
   #listed: { readonly all: readonly RegisteredWorkload[]; changes: number } | undefined;
@@ -40,7 +42,8 @@ export class Fleet {
       apply: (stored, key) => {
         if (this.#cluster.apply(stored) || key?.kind !== "workload") return;
         const { id } = key;
-        const next = nextWorkload(this.#workloads.get(id), readWorkload(id, stored), registered);
+        const value = readWorkload(id, stored, this.#decoder);
+        const next = nextWorkload(this.#workloads.get(id), value, registered);
         if (next === undefined) this.#workloads.delete(id);
         else this.#workloads.set(id, next);
         if (this.#listed !== undefined) this.#listed.changes += 1;

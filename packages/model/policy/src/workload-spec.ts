@@ -26,6 +26,11 @@ const stringMaps = new Interner<WorkloadSpec["labels"]>();
 const portClasses = new Interner<RowSpec["portClasses"]>();
 
 const rowLists = new Interner<WorkloadSpec["rows"]>();
+/** The same lists by the frozen parts that replicas share, which saves computing their key. */
+const frozenRows = new WeakMap<
+  WorkloadRecord["rows"],
+  { readonly clusterPorts: readonly ClusterPort[]; readonly specs: WorkloadSpec["rows"] }
+>();
 const stringLists = new Interner<readonly string[]>();
 
 const PRESENCES: Readonly<Record<Presence, WorkloadSpec["presence"]>> = {
@@ -46,14 +51,16 @@ export function presenceName(presence: Presence): WorkloadSpec["presence"] {
 
 /** Converts a stored workload record to the form used for rendering and analysis. */
 export function workloadSpec(record: WorkloadRecord): WorkloadSpec {
-  const { container, namespace } = record;
+  const { container, namespace, outbounds } = record;
   return {
     id: record.id,
     labels: shared(stringMaps, container ? containerLabels(container) : record.labels),
     // The copy drops the spare capacity of a decoded array.
     addresses: record.addresses.slice(),
     rows: rowSpecs(record),
-    outbounds: stringLists.get(JSON.stringify(record.outbounds), () => record.outbounds.slice()),
+    outbounds: Object.isFrozen(outbounds)
+      ? outbounds
+      : stringLists.get(JSON.stringify(outbounds), () => outbounds.slice()),
     presence: presenceName(record.presence),
     enforced: record.enforced,
     ...(record.host !== "" && { host: record.host }),
@@ -138,7 +145,12 @@ function rowSpecs(record: WorkloadRecord): WorkloadSpec["rows"] {
       ...terminationOf(row, clusterPorts),
     }));
   const hasAddress = rows.some(({ address, check }) => address !== "" || check !== undefined);
-  return hasAddress ? convert() : rowLists.get(JSON.stringify([rows, clusterPorts]), convert);
+  if (hasAddress) return convert();
+  const known = frozenRows.get(rows);
+  if (known?.clusterPorts === clusterPorts) return known.specs;
+  const specs = rowLists.get(JSON.stringify([rows, clusterPorts]), convert);
+  if (Object.isFrozen(rows)) frozenRows.set(rows, { clusterPorts, specs });
+  return specs;
 }
 
 /** A pod that another Service publishes is not draining, so its row is withheld by the weight 0. */
@@ -183,7 +195,11 @@ function servicePortsOf(
   };
 }
 
-/** Interns a copy, so that a later change of the record cannot affect other workloads. */
+/**
+ * Interns a copy, so that a later change of the record cannot affect other workloads. A frozen part is
+ * shared already.
+ */
 function shared<Part extends object>(interner: Interner<Part>, part: Part): Part {
+  if (Object.isFrozen(part)) return part;
   return interner.get(JSON.stringify(part), () => ({ ...part }));
 }

@@ -53,6 +53,7 @@ export {
   type RegistryReference,
   TakeoverHistory,
 } from "./registry/takeover-history.ts";
+export { WorkloadDecoder } from "./registry/workload-decoder.ts";
 export { BatchAssembler, type CompleteBatch } from "./rendered/batch-assembler.ts";
 export { type BatchContent, encodeBatch } from "./rendered/render-batches.ts";
 export { encodeTickets, inputsOnPage, MarkedTickets } from "./status/guest-mark.ts";

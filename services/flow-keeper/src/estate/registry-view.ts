@@ -11,6 +11,7 @@ import {
   nextWorkload,
   RegistryFollower,
   readWorkload,
+  WorkloadDecoder,
 } from "@ringwall/streams";
 import { type CommitPlace, type FlowParty, FlowPartySchema, NodeRole } from "@ringwall/wire";
 import type { FlowContext } from "../context.ts";
@@ -43,6 +44,7 @@ export class RegistryView {
   readonly networks = new FleetNetworks();
   readonly #follower: RegistryFollower;
   readonly #members = new Map<string, Member>();
+  readonly #decoder = new WorkloadDecoder(() => this.#members.size);
   #removals = 0;
 
   constructor(context: FlowContext, caughtUp: () => void) {
@@ -158,7 +160,7 @@ export class RegistryView {
 
   #applyWorkload(id: string, stored: StoredRecord): void {
     const before = this.#members.get(id);
-    const record = readWorkload(id, stored);
+    const record = readWorkload(id, stored, this.#decoder);
     const spec = nextWorkload(before?.spec, record, workloadSpec);
     if (record === "unreadable") {
       if (before && spec) this.#members.set(id, { ...before, spec });

@@ -73,7 +73,7 @@ export class RegistryIndexes {
     this.addresses.move(id, peerAddresses(was), peerAddresses(is));
     this.hosts.move(id, hostOf(was), hostOf(is));
     this.enforcers.move(id, enforcerOf(was), enforcerOf(is));
-    // Label sets are interned, so an identity comparison is enough.
+    // Label sets are shared, so an identity comparison is enough.
     if (was?.labels !== is?.labels) this.#labels.move(id, labelTerms(was), labelTerms(is));
     this.#servers.move(id, servedBy(was), servedBy(is));
     this.#callers.move(id, was?.outbounds ?? NONE, is?.outbounds ?? NONE);
@@ -110,7 +110,7 @@ function labelTerm(key: string, value: string): string {
   return `${key}=${value}`;
 }
 
-/** Memoized, because replicas share one interned label set. */
+/** Memoized, because replicas share one label set. */
 const termsOf = memoize((labels: WorkloadRecord["labels"]) =>
   Object.entries(labels).map(([key, value]) => labelTerm(key, value)),
 );

@@ -7,10 +7,9 @@ import {
   parseRegistryKey,
   partitionOf,
   readWorkload,
+  WorkloadDecoder,
 } from "@ringwall/streams";
 import { ChangeLog } from "./change-log.ts";
-import { OwnWrites } from "./own-writes.ts";
-import { RecordInterner } from "./record-interner.ts";
 import { RegistryIndexes } from "./registry-indexes.ts";
 import {
   type StoredOwner,
@@ -25,9 +24,6 @@ import {
  * reader.
  */
 const MARKER_SAFE_AGE_MS = (MARKER_TTL_MS * 23) / 24;
-
-/** The interner lasts for at least this many replaced records, and for one for each workload. */
-const MIN_INTERNER_LIFE = 5_000;
 
 /** A change of one workload. */
 export interface RegistryChange {
@@ -58,14 +54,10 @@ export class Registry {
     },
     () => this.size,
   );
-  /** This instance's writes that have not been read back yet. */
-  readonly writes = new OwnWrites();
   /** The policies of the Kubernetes cluster. */
   readonly cluster: ClusterRecords;
   readonly #names: Names;
-  #interner = new RecordInterner();
-  /** The records replaced or removed since the interner was created. */
-  #replaced = 0;
+  readonly #decoder = new WorkloadDecoder(() => this.size);
   readonly #workloads = new Map<string, StoredWorkload>();
   readonly #partitions: Set<string>[] = Array.from({ length: PARTITIONS }, () => new Set());
   readonly #fences: number[] = new Array(PARTITIONS).fill(0);
@@ -193,14 +185,14 @@ export class Registry {
     const before = this.#workloads.get(id);
     const { sequence, payload } = stored;
     if (before !== undefined && before.sequence >= sequence) return undefined;
-    const record = this.writes.take(stored)?.record ?? readWorkload(id, stored);
+    const record = readWorkload(id, stored, this.#decoder);
     if (record === "removed") return this.#remove(id, partition, sequence);
     if (record === "unreadable") this.#unreadable.add(id);
     else this.#unreadable.delete(id);
     const after =
       record === "unreadable"
         ? before && unreadableWorkload(before, sequence)
-        : storedWorkload(this.#interner.intern(record), sequence, payload);
+        : storedWorkload(record, sequence, payload);
     if (after === undefined) return undefined;
     this.#workloads.set(id, after);
     return this.#changed({ id, partition, before, after, sequence });
@@ -226,14 +218,6 @@ export class Registry {
     return this.#changed({ id, partition, before, after: undefined, sequence });
   }
 
-  /** An interner also holds the parts of former records, such as the labels of every Job. */
-  #countReplaced(): void {
-    this.#replaced += 1;
-    if (this.#replaced < Math.max(this.size, MIN_INTERNER_LIFE)) return;
-    this.#replaced = 0;
-    this.#interner = new RecordInterner();
-  }
-
   #changed(change: RegistryChange): RegistryChange {
     const { id, partition, before, after, sequence } = change;
     const ids = this.#partitions[partition];
@@ -242,7 +226,6 @@ export class Registry {
     } else {
       ids?.add(id);
     }
-    if (before !== undefined) this.#countReplaced();
     this.indexes.change(id, before, after);
     const { labels, rows } = before?.record ?? {};
     const former = labels && rows && { id, labels, rows };

@@ -1,8 +1,8 @@
-import { create } from "@bufbuild/protobuf";
+import { create, toBinary } from "@bufbuild/protobuf";
 import { workloadSpec } from "@ringwall/policy";
+import { WorkloadDecoder } from "@ringwall/streams";
 import { WorkloadRecordSchema } from "@ringwall/wire";
 import { describe, expect, it } from "vitest";
-import { RecordInterner } from "./record-interner.ts";
 
 function replica(address: string, version = "v1") {
   const row = { service: "shop/web", address, portClasses: { 443: 1 }, metadata: { version } };
@@ -10,11 +10,14 @@ function replica(address: string, version = "v1") {
 }
 
 describe("replicas with different addresses", () => {
-  const interner = new RecordInterner();
+  const decoder = new WorkloadDecoder(() => 0);
+  const stored = (address: string) =>
+    decoder.decode(toBinary(WorkloadRecordSchema, replica(address)));
 
   it.each([
-    ["the registrar's records", (address: string) => interner.intern(replica(address))],
-    ["the other services' workloads", (address: string) => workloadSpec(replica(address))],
+    ["the registrar's records", stored],
+    ["the other services' workloads", (address: string) => workloadSpec(stored(address))],
+    ["the CLI's workloads", (address: string) => workloadSpec(replica(address))],
   ])("share their labels and port classes in %s", (_, read) => {
     const [a, b] = [read("10.0.0.1"), read("10.0.0.2")];
     expect(b.labels).toBe(a.labels);

@@ -1,16 +1,17 @@
-import { create, type MessageInitShape } from "@bufbuild/protobuf";
+import { create, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
 import { CHECK_ANNOTATION, CHECK_EXPECT_ANNOTATION } from "@ringwall/endpointmeta";
 import { checkOfRow, endpointState, workloadSpec } from "@ringwall/policy";
+import { WorkloadDecoder } from "@ringwall/streams";
 import {
   type CheckResultSchema,
   ReportWorkloadRequestSchema,
   Silence,
   type WorkloadRecord,
+  WorkloadRecordSchema,
   WorkloadSource,
 } from "@ringwall/wire";
 import { describe, expect, it } from "vitest";
 import { unheardSince } from "../leases/silence-tracker.ts";
-import { RecordInterner } from "../registry/record-interner.ts";
 import { evaluateReport } from "./report.ts";
 import { Scopes } from "./scopes.ts";
 
@@ -38,7 +39,7 @@ describe.each(["shared", "own"])("a service's %s check", (form) => {
     const context = { scopes: new Scopes({}), wallMs, removedFlag: undefined };
     const decision = evaluateReport(request, record, context);
     if (decision.kind === "refused") throw new Error(decision.message);
-    record = new RecordInterner().intern(decision.record);
+    record = new WorkloadDecoder(() => 0).decode(toBinary(WorkloadRecordSchema, decision.record));
     return state();
   }
 

@@ -1,6 +1,7 @@
-import { create, fromBinary, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
+import { create, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
 import { CHECK_ANNOTATION, PORT_ANNOTATION, WEIGHT_ANNOTATION } from "@ringwall/endpointmeta";
 import { endpointState, workloadSpec } from "@ringwall/policy";
+import { WorkloadDecoder } from "@ringwall/streams";
 import {
   ReportWorkloadRequestSchema,
   type WorkloadRecord,
@@ -8,7 +9,6 @@ import {
   WorkloadSource,
 } from "@ringwall/wire";
 import { expect, it } from "vitest";
-import { RecordInterner } from "../registry/record-interner.ts";
 import { evaluateReport } from "./report.ts";
 import { sameRecord } from "./same-record.ts";
 import { Scopes } from "./scopes.ts";
@@ -32,8 +32,7 @@ function store(init: Init, existing?: WorkloadRecord): WorkloadRecord {
   const request = create(ReportWorkloadRequestSchema, { ...base, ...init });
   const decision = evaluateReport(request, existing, context);
   if (decision.kind === "refused") throw new Error(decision.message);
-  const interned = new RecordInterner().intern(decision.record);
-  const read = fromBinary(WorkloadRecordSchema, toBinary(WorkloadRecordSchema, interned));
+  const read = new WorkloadDecoder(() => 0).decode(toBinary(WorkloadRecordSchema, decision.record));
   expect(sameRecord(read, decision.record)).toBe(true);
   return read;
 }

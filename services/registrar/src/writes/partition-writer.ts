@@ -356,7 +356,9 @@ export class PartitionWriter {
     const { context, batching } = this.#host;
     const jobs = written.flatMap((each) => each.jobs);
     const traced = traceWrite(jobs, this.#partition, context.traceRatio, context.moment());
-    const records = written.map((each) => recordOf(each, this.#subjectOf(each), traced?.trace));
+    const records = written.map((each) =>
+      recordOf(each, context.names.registryWorkload(this.#partition, each.id), traced?.trace),
+    );
     const last = records.pop();
     if (last === undefined) return;
     if (records.length > 0) batching.add(this.#partition);
@@ -376,17 +378,6 @@ export class PartitionWriter {
     } finally {
       batching.delete(this.#partition);
     }
-  }
-
-  /**
-   * Returns the workload's subject, and caches the record so that it needs no decoding when read
-   * back.
-   */
-  #subjectOf({ id, record, payload }: WrittenWorkload): string {
-    const { context, registry } = this.#host;
-    const subject = context.names.registryWorkload(this.#partition, id);
-    if (record !== undefined) registry.writes.add(subject, { record, payload });
-    return subject;
   }
 
   #handleWriteFailure(written: readonly WrittenWorkload[], error: EffectFailed): void {

@@ -1,7 +1,7 @@
 import type { StoredRecord } from "@ringwall/actor";
 import type { SourceChange } from "@ringwall/engine";
 import { type WorkloadSpec, workloadSpec } from "@ringwall/policy";
-import { isStillEnforced, nextWorkload, readWorkload } from "@ringwall/streams";
+import { isStillEnforced, nextWorkload, readWorkload, WorkloadDecoder } from "@ringwall/streams";
 import type { CommitPlace } from "@ringwall/wire";
 import { NewPodInput } from "./new-pod-input.ts";
 
@@ -9,6 +9,7 @@ import { NewPodInput } from "./new-pod-input.ts";
 export class RegistryFeed {
   readonly newPods = new NewPodInput();
   readonly #workloads = new Map<string, WorkloadSpec>();
+  readonly #decoder = new WorkloadDecoder(() => this.size);
   /** Stored `enforced` flags, each with the commit that justified it. */
   readonly #flags = new Map<string, CommitPlace | undefined>();
   /** The last commit that weakened a workload. */
@@ -83,7 +84,7 @@ export class RegistryFeed {
 
   /** Applies a workload's record, and returns the change for the engine. */
   apply(id: string, stored: StoredRecord): SourceChange {
-    const value = readWorkload(id, stored);
+    const value = readWorkload(id, stored, this.#decoder);
     if (value === "unreadable") this.#unreadable.add(id);
     else this.#unreadable.delete(id);
     if (value !== "unreadable") this.#flags.delete(id);

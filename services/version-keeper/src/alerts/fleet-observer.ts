@@ -12,6 +12,7 @@ import {
   readWorkload,
   type StatusRow,
   StatusView,
+  WorkloadDecoder,
 } from "@ringwall/streams";
 import {
   AgentState,
@@ -39,6 +40,7 @@ export class FleetObserver {
   readonly #offline = new Map<string, string>();
   /** For each registered workload, whether it is neither stale nor expired. */
   readonly #isPresent = new Map<string, boolean>();
+  readonly #decoder = new WorkloadDecoder(() => this.#isPresent.size);
   readonly #status = new StatusView();
   /** The workloads that can cause an alert: all hosts, and the guests that are degraded or held. */
   readonly #watched = new Set<string>();
@@ -119,7 +121,7 @@ export class FleetObserver {
   }
 
   #applyWorkload(id: string, stored: StoredRecord): void {
-    const record = readWorkload(id, stored);
+    const record = readWorkload(id, stored, this.#decoder);
     if (record === "unreadable") return;
     this.#offline.delete(id);
     if (record === "removed") {

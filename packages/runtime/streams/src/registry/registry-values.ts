@@ -4,10 +4,10 @@ import {
   PartitionOwnerSchema,
   readMessage,
   type WorkloadRecord,
-  WorkloadRecordSchema,
 } from "@ringwall/wire";
 import { HEADER } from "../headers.ts";
 import { type CommitPosition, isLaterCommit } from "../inputs.ts";
+import { WorkloadDecoder } from "./workload-decoder.ts";
 
 /** How long a removal marker stays in REGISTRY. */
 export const MARKER_TTL_MS = 24 * 3_600_000;
@@ -17,14 +17,22 @@ export function isRemoval({ headers }: Pick<StoredRecord, "headers">): boolean {
   return headers[HEADER.kvOperation] !== undefined || headers[HEADER.marker] !== undefined;
 }
 
-/** Decodes a workload's REGISTRY record. A damaged value is "unreadable", never "removed". */
+/**
+ * Decodes a workload's REGISTRY record. A damaged value is "unreadable", never "removed". A reader of
+ * the whole fleet passes its own `decoder`, so that the records share their parts.
+ */
 export function readWorkload(
   id: string,
   stored: StoredRecord,
+  decoder = new WorkloadDecoder(() => 0),
 ): WorkloadRecord | "removed" | "unreadable" {
   if (isRemoval(stored)) return "removed";
-  const record = readMessage(WorkloadRecordSchema, stored.payload);
-  return record?.id === id ? record : "unreadable";
+  try {
+    const record = decoder.decode(stored.payload);
+    return record.id === id ? record : "unreadable";
+  } catch {
+    return "unreadable";
+  }
 }
 
 /**

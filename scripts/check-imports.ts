@@ -56,6 +56,7 @@ const SERVICE_EDGE = /^services\/[^/]+\/src\/(main\.ts|edge\/|kubernetes\/)/;
 const PURE_BUILTINS: Readonly<Record<string, readonly string[]>> = {
   "node:crypto": ["createHash", "hash"],
   "node:buffer": ["Buffer", "isUtf8"],
+  "node:zlib": ["zstdCompressSync", "zstdDecompressSync"],
 };
 const IMPURE_WORDS =
   /\b(Date\.now|new Date\(\)|Math\.random|performance\.now|setTimeout|setInterval|setImmediate|process\.(env|stdout|stderr|hrtime|argv|cwd)|console\.|(?<![.#\w])fetch\(|crypto\.randomUUID|randomBytes|systemClock)/;

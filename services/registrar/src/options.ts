@@ -87,6 +87,8 @@ export interface RegistrarOptions
   > {
   /** Scopes by namespace; a namespace without one has the defaults. */
   readonly scopes?: Readonly<Record<string, Scope>>;
+  /** The smallest fleet that gets snapshots. Only tests set it. */
+  readonly snapshotWorkloads?: number;
 }
 
 /** The identity, settings and dependencies of a registrar. */

@@ -46,11 +46,15 @@ import { RevocationList } from "./revocations/revocation-list.ts";
 import { TokenUses } from "./revocations/token-uses.ts";
 import { WorkloadJournal } from "./revocations/workload-journal.ts";
 import { PartitionWriter } from "./writes/partition-writer.ts";
+import { SnapshotWriter } from "./writes/snapshot-writer.ts";
 import { writeOperations } from "./writes/write-operations.ts";
 
 /** The slot whose holder tracks workload leases. All other slots are partitions. */
 export const LEASE_SLOT = "registrar.leases";
 const SLOT_NAMES = [...ALL_PARTITIONS.map((each) => `registrar.${each}`), LEASE_SLOT];
+
+/** The writer of this partition also writes the snapshots. */
+const SNAPSHOT_PARTITION = 0;
 
 const UPKEEP_MS = 5_000;
 const MISSING_PODS_LISTED = 5;
@@ -67,6 +71,7 @@ export class Registrar implements Reducer {
   readonly #registry: Registry;
   readonly #follower: RegistryFollower;
   readonly #writers: readonly PartitionWriter[];
+  readonly #snapshots: SnapshotWriter;
   readonly #writes: readonly Operations[];
   readonly #reads: Operations;
   readonly #watches: WorkloadWatches;
@@ -153,6 +158,7 @@ export class Registrar implements Reducer {
     const uses = new TokenUses(context, env.journals);
     const expire = (id: string) => this.#leases.expire(id);
     const follower = this.#follower;
+    this.#snapshots = new SnapshotWriter({ context, follower, fleetSize: () => registry.size });
     this.#revocations = new RevocationKeeper({
       context,
       registry,
@@ -225,6 +231,7 @@ export class Registrar implements Reducer {
       this.#start();
     } else if (message.kind === "reconnected") {
       for (const writer of this.#writers) writer.reconnected();
+      this.#snapshots.stop();
     } else if (message.kind === "stop") {
       for (const journal of this.#journals) journal.retryNow();
     }
@@ -250,6 +257,7 @@ export class Registrar implements Reducer {
       }
       // Gateways go by the notice's age, so one that ends is left to expire.
       if (this.#followsCluster) notice.write(new TextEncoder().encode("following"));
+      if (this.#writes[SNAPSHOT_PARTITION]?.isOpen === true) this.#snapshots.review();
       this.#metrics.measure(this.#watches.size);
       this.#context.tasks.start(this.#guests.sweep());
     });
@@ -346,6 +354,7 @@ export class Registrar implements Reducer {
         }
       });
     } else {
+      if (partitionOfSlot(slot) === SNAPSHOT_PARTITION) this.#snapshots.stop();
       this.#writers[partitionOfSlot(slot)]?.acquire();
     }
   }
@@ -356,6 +365,7 @@ export class Registrar implements Reducer {
       this.#leaseOperations.close();
       this.#unsubscribeLeases();
     } else {
+      if (partitionOfSlot(slot) === SNAPSHOT_PARTITION) this.#snapshots.stop();
       this.#writers[partitionOfSlot(slot)]?.release();
     }
   }

@@ -3,6 +3,7 @@ import { FIRST_GUEST_SEED } from "./schedule/guests.ts";
 import { FIRST_MARKER_SEED } from "./schedule/markers.ts";
 import { FIRST_ORDERED_SEED } from "./schedule/ordered-rules.ts";
 import { FIRST_RETURN_SEED } from "./schedule/returns.ts";
+import { FIRST_SNAPSHOT_SEED } from "./schedule/snapshots.ts";
 import { FIRST_WIDE_SEED } from "./schedule/wide-sets.ts";
 
 /** One simulation of the corpus. */
@@ -121,7 +122,7 @@ const WITH_GUESTS: readonly Omit<CorpusEntry, "partitions">[] = [
  * Returns the corpus in run order: regression seeds, seeds with 64 partitions, a range of
  * single-server seeds, a range of cluster seeds, a range with ordered rules, seeds with guests, a
  * range with expired removal markers, a range in which forgotten workloads return, a range with
- * clock steps, and seeds with wide sets.
+ * restarts from snapshots, a range with clock steps, and seeds with wide sets.
  */
 export function corpus(): readonly CorpusEntry[] {
   const onOneServer = [
@@ -163,6 +164,12 @@ export function corpus(): readonly CorpusEntry[] {
     })),
     ...Array.from({ length: 12 }, (_, index) => ({
       seed: FIRST_RETURN_SEED + 10 + index,
+      steps: 150,
+      partitions: 4,
+      singleServer: false,
+    })),
+    ...Array.from({ length: 8 }, (_, index) => ({
+      seed: FIRST_SNAPSHOT_SEED + index,
       steps: 150,
       partitions: 4,
       singleServer: false,

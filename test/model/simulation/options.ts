@@ -32,7 +32,8 @@ export const HELP = `Simulates a whole control plane under faults and checks its
                     from 2050000000 to 2099999999, also with wide sets;
                     from 2100000000 on, also with outages that outlast a removal marker;
                     from 2120000000 on, also with workloads that are forgotten and return;
-                    from 2140000000 on, with steps of the server's clock instead of those two
+                    from 2130000000 on, also with restarts from old and damaged snapshots;
+                    from 2140000000 on, with steps of the server's clock instead of those three
   --seeds K         how many seeds; default 1
   --steps N         steps of the schedule: an operation or a fault, then some time; default 500
   --partitions P    partitions of REGISTRY; default 4, outside it is 64

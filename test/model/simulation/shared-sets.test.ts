@@ -86,7 +86,7 @@ function startFleet(seed: number): { bus: SimBus; host: CompilingHost; ask: (wis
   const bus = new SimBus({ seed });
   for (const [index, service] of SERVICES.entries()) {
     const name = `${service}-${index}`;
-    bus.spawn(name, { create: () => createService(service, name, bus.names, false) });
+    bus.spawn(name, { create: () => createService(service, name, bus.names, { hurried: false }) });
   }
   const host = spawnAgent(bus);
   const ignore = () => undefined;

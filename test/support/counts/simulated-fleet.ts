@@ -59,7 +59,9 @@ export class SimulatedFleet implements CountedFleet {
     this.#hasNodes = hasNodes;
     const bus = this.bus;
     for (const service of SERVICES) {
-      bus.spawn(service, { create: () => createService(service, service, bus.names, false) });
+      bus.spawn(service, {
+        create: () => createService(service, service, bus.names, { hurried: false }),
+      });
     }
     bus.onStored((stream, { payload }) => this.#records.push({ stream, payload }));
     const clock: Clock = {

@@ -116,7 +116,7 @@ export interface ReplyEffect {
   readonly payload: Uint8Array;
 }
 
-/** Reads the last message of one subject from the stream's leader. Answers `read`. */
+/** Reads the last message of one subject, or of a filter, from the stream's leader. Answers `read`. */
 export interface ReadLastEffect {
   readonly kind: "read-last";
   readonly tag: string;

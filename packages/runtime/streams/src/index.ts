@@ -41,6 +41,7 @@ export { ClusterRecords } from "./registry/cluster-records.ts";
 export { RegistryFollower } from "./registry/registry-follower.ts";
 export { parseRegistryKey, type RegistryKey } from "./registry/registry-key.ts";
 export * from "./registry/registry-values.ts";
+export { readSnapshot, SNAPSHOT_TTL_MS, SnapshotEncoder } from "./registry/snapshot.ts";
 export {
   type ChainLink,
   readChain,

@@ -47,6 +47,10 @@ export function names(prefix: string = DEFAULT_PREFIX) {
     clusterRuleset: (digest: string) => `${bucket("REGISTRY")}.k.r.${digest}`,
     /** Filter over the index and the rulesets, which share one fence. */
     clusterAll: `${bucket("REGISTRY")}.k.>`,
+    /** Subject of the start record of REGISTRY's snapshot, or of one of its parts. */
+    snapshot: (part: number | "START") => `${bucket("REGISTRY")}.s.${part}`,
+    /** Filter over the keys of the snapshot, which share one fence. */
+    snapshotAll: `${bucket("REGISTRY")}.s.>`,
     registryAll: `${bucket("REGISTRY")}.>`,
     /** Subject of a join token, by its public key. */
     token: (key: string) => `${bucket("TOKENS")}.${key}`,

@@ -30,7 +30,7 @@ export function partCount(record: StoredRecord): number {
  * not verify the digest. Throws EffectFailed.
  */
 export function* readObject(
-  stream: "BLOBS" | "CONTENT",
+  stream: "BLOBS" | "CONTENT" | "REGISTRY",
   subjectOf: (index: number) => string,
 ): Task<Uint8Array | undefined> {
   const parts: Uint8Array[] = [];

@@ -192,8 +192,10 @@ export class Bench {
       const registry = { ...INFO, lastSequence: this.#registryEnd };
       const info = effect.stream === "REGISTRY" ? registry : this.info;
       this.step({ kind: "stream-info", tag: effect.tag, ...info });
-    } else if (effect.kind === "read-last" && this.#stored.has(effect.subject)) {
-      this.step({ kind: "read", tag: effect.tag, record: this.#stored.get(effect.subject) });
+    } else if (effect.kind === "read-last") {
+      const record = this.#stored.get(effect.subject);
+      if (record !== undefined || effect.subject === this.names.snapshot("START"))
+        this.step({ kind: "read", tag: effect.tag, record });
     }
   }
 

@@ -30,6 +30,9 @@ it("listing members throws while the registry is re-read, so a partial list cann
   };
 
   estate.start();
+  const asked = context.outbox.takeEffects().flatMap((each) => each.effects ?? each);
+  const { tag } = asked.find(({ kind }) => kind === "read-last");
+  context.tasks.handleMessage({ kind: "read", tag, record: undefined });
   const first = follow();
   read(first, "db", 1);
   read(first, "web", 2);

@@ -126,7 +126,7 @@ export class Registry {
     key = parseRegistryKey(this.#names, stored.subject),
   ): AppliedRecord | undefined {
     this.#revision = Math.max(this.#revision, stored.sequence);
-    if (this.cluster.apply(stored)) return undefined;
+    if (key?.kind === "snapshot" || this.cluster.apply(stored)) return undefined;
     if (key === undefined) {
       this.#foreign += 1;
       return undefined;

@@ -111,6 +111,8 @@ export class RegistryOracle {
   }
 
   take(record: StoredRecord): void {
+    // The keys of the snapshot expire, and any fence that they fail only costs a snapshot.
+    if (record.subject.startsWith(`${this.#head}s.`)) return;
     this.#checkFence(record);
     const change = this.#read(record);
     if (change === undefined) return;

@@ -2,6 +2,7 @@ import type { SourcePatch } from "../patch-sources.ts";
 import { FIRST_CLOCK_SEED } from "../schedule/clock-steps.ts";
 import { FIRST_MARKER_SEED } from "../schedule/markers.ts";
 import { FIRST_RETURN_SEED } from "../schedule/returns.ts";
+import { FIRST_SNAPSHOT_SEED } from "../schedule/snapshots.ts";
 import type { Mutation } from "./mutation.ts";
 
 const KEEPER = "version-keeper/src";
@@ -234,6 +235,19 @@ export const STORING: readonly Mutation[] = [
         file: "packages/runtime/actor/src/chain.ts",
         find: 'return kind === "publish" || kind === "reply";',
         replace: 'return kind === "publish";',
+      },
+    ],
+  },
+  {
+    name: "trust-a-foreign-snapshot",
+    description:
+      "a service starts from a snapshot of REGISTRY that belongs to another start record",
+    firstSeed: FIRST_SNAPSHOT_SEED,
+    patches: [
+      {
+        file: "packages/runtime/streams/src/registry/snapshot.ts",
+        find: "if (reader.string() !== startId(start)) return undefined;",
+        replace: "reader.string();",
       },
     ],
   },

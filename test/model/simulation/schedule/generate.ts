@@ -13,8 +13,12 @@ import { FIRST_MARKER_SEED, MARKER_OUTAGE_MS } from "./markers.ts";
 import type { Action, Move, Setting } from "./move.ts";
 import { FIRST_ORDERED_SEED, someOrderedRuleset, someVisitor } from "./ordered-rules.ts";
 import { FIRST_RETURN_SEED, someReturn } from "./returns.ts";
+import { FIRST_SNAPSHOT_SEED, someSnapshotRestart } from "./snapshots.ts";
 
-type WeightedKind = Exclude<Action["kind"], "visit" | "guest" | "miss-removal" | "clock">;
+type WeightedKind = Exclude<
+  Action["kind"],
+  "visit" | "guest" | "miss-removal" | "clock" | "snapshot"
+>;
 
 const SERVICES = ["registrar", "renderer", "keeper", "gateway"] as const;
 
@@ -147,6 +151,9 @@ const MARKER_SHARE = 0.02;
 /** Share of the moves that start an episode in which forgotten workloads return. */
 const RETURN_SHARE = 0.1;
 
+/** Share of the moves that start an episode with a restart from a snapshot. */
+const SNAPSHOT_SHARE = 0.3;
+
 /** Share of the moves that a seed with clock steps spends on them. */
 const CLOCK_SHARE = 0.08;
 
@@ -175,7 +182,9 @@ export function generate(seed: number, steps: number, singleServer: boolean): Se
   const markers = dice(seed, "markers");
   const returns = dice(seed, "returns");
   const clocks = dice(seed, "clocks");
+  const snapshots = dice(seed, "snapshots");
   const hasClockSteps = seed >= FIRST_CLOCK_SEED;
+  const hasSnapshotRestarts = !hasClockSteps && seed >= FIRST_SNAPSHOT_SEED;
   const hasGuests = seed >= FIRST_GUEST_SEED;
   const moves: Move[] = [];
   for (let step = 0; moves.length < steps; step += 1) {
@@ -192,6 +201,12 @@ export function generate(seed: number, steps: number, singleServer: boolean): Se
       const isRollback = seed % 2 === 1 && clocks.random() < 0.25;
       const everything = [...new Set(LOSSES.flat())];
       moves.push(...(isRollback ? someHiddenRollback(everything, clocks) : someClockStep(clocks)));
+    } else if (hasSnapshotRestarts && snapshots.random() < SNAPSHOT_SHARE) {
+      const actors = SERVICES.flatMap((service) =>
+        Array.from({ length: instances }, (_, index) => `${service}-${index + 1}`),
+      );
+      const streams = snapshots.pick(LOSSES.filter((group) => group.includes("REGISTRY")));
+      moves.push(...someSnapshotRestart(step, actors, streams, snapshots));
     } else if (!hasClockSteps && seed >= FIRST_RETURN_SEED && returns.random() < RETURN_SHARE) {
       const streams = returns.pick(LOSSES.filter((group) => group.includes("VERSIONS")));
       moves.push(...someReturn(step, instances, streams, returns));
@@ -208,7 +223,15 @@ export function generate(seed: number, steps: number, singleServer: boolean): Se
       moves.push(isOrdered ? { ...move, ...orderedMove(step, hurried, ordered) } : move);
     }
   }
-  return { instances, hurried, hasGuests, hasClockSteps, moves: moves.slice(0, steps) };
+  const hasSnapshots = hurried || hasSnapshotRestarts;
+  return {
+    instances,
+    hurried,
+    hasGuests,
+    hasClockSteps,
+    hasSnapshots,
+    moves: moves.slice(0, steps),
+  };
 }
 
 function orderedMove(step: number, hurried: boolean, { pick, below }: Dice): Partial<Move> {

@@ -110,6 +110,8 @@ export type Action =
       readonly how: "garble" | "misdeliver";
       readonly forMs: number;
     }
+  /** REGISTRY's snapshot is damaged, or copied, or replaced with the last copy. */
+  | { readonly kind: "snapshot"; readonly how: "truncate" | "garble" | "drop" | "copy" | "plant" }
   | { readonly kind: "guest"; readonly change: GuestChange }
   | { readonly kind: "nothing" };
 
@@ -128,6 +130,8 @@ export interface Setting {
   readonly hasGuests?: boolean;
   /** If true, the server's clock steps, and hosts must not leave a lost history of REGISTRY. */
   readonly hasClockSteps?: boolean;
+  /** If true, the registrars write snapshots of REGISTRY, although the fleet is small. */
+  readonly hasSnapshots?: boolean;
   readonly moves: readonly Move[];
 }
 

@@ -6,6 +6,7 @@ import type { Host } from "../host/host.ts";
 import type { KernelTrouble } from "../host/kernel.ts";
 import { MARKER_LIFE_MS, MARKER_OUTAGE_MS } from "../schedule/markers.ts";
 import type { Action } from "../schedule/move.ts";
+import { SnapshotDamage } from "./damage-snapshot.ts";
 import { GuestFleet } from "./guest-fleet.ts";
 import type { Member, World } from "./world.ts";
 
@@ -22,6 +23,7 @@ const REVOKED_MS = 5000;
 export class Performer {
   readonly #world: World;
   readonly #guests: GuestFleet;
+  readonly #snapshot: SnapshotDamage;
   #noises: Partial<Faults>[] = [];
   #full: (readonly StreamName[])[] = [];
   #leaderless: (readonly StreamName[])[] = [];
@@ -32,6 +34,7 @@ export class Performer {
   constructor(world: World) {
     this.#world = world;
     this.#guests = new GuestFleet(world);
+    this.#snapshot = new SnapshotDamage(world.bus);
     world.bus.onStep((actor) => this.#countDown(actor.name));
   }
 
@@ -104,6 +107,9 @@ export class Performer {
         break;
       case "guest":
         this.#guests.perform(action.change);
+        break;
+      case "snapshot":
+        this.#snapshot.perform(action.how);
         break;
       case "nothing":
         break;

@@ -5,6 +5,7 @@ import { createRenderer } from "@ringwall/renderer";
 import type { Names } from "@ringwall/streams";
 import { createKeeper } from "@ringwall/version-keeper";
 import { ENVIRONMENT } from "../schedule/estate.ts";
+import type { Setting } from "../schedule/move.ts";
 
 /** Services of a simulated control plane. */
 export const SERVICES = ["registrar", "renderer", "keeper", "gateway"] as const;
@@ -28,7 +29,7 @@ export function createService(
   service: Service,
   instance: string,
   names: Names,
-  hurried: boolean,
+  { hurried, hasSnapshots }: Pick<Setting, "hurried" | "hasSnapshots">,
   wideGuests?: number,
 ): Reducer {
   const env = { names, instance, environment: ENVIRONMENT };
@@ -36,7 +37,10 @@ export function createService(
     case "registrar":
       return createRegistrar({
         ...env,
-        options: hurried ? { staleAfterMs: 15_000, expireAfterMs: 40_000 } : {},
+        options: {
+          ...(hurried && { staleAfterMs: 15_000, expireAfterMs: 40_000 }),
+          ...(hasSnapshots && { snapshotWorkloads: 1 }),
+        },
       });
     case "renderer":
       return createRenderer({

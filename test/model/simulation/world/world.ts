@@ -206,12 +206,17 @@ export class World {
   }
 
   #spawnService(service: Service, name: string): void {
-    const { hurried } = this.#setting;
     const actor = this.bus.spawn(name, {
       denied: this.deniedTo(name),
       create: (life) => {
         const instance = `${name}-${life}`;
-        const reducer = createService(service, instance, this.bus.names, hurried, this.#wideGuests);
+        const reducer = createService(
+          service,
+          instance,
+          this.bus.names,
+          this.#setting,
+          this.#wideGuests,
+        );
         if (service === "registrar") {
           return new Observed(reducer, {
             wants: (effects) => this.checker.registrarWants(effects),

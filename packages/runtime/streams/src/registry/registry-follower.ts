@@ -1,6 +1,7 @@
 import {
   attempt,
   EffectFailed,
+  type FollowCallbacks,
   pause,
   readAt,
   type StepClock,
@@ -14,6 +15,7 @@ import type { LogContext } from "../context.ts";
 import { purgeHeaders } from "../headers.ts";
 import { parseRegistryKey, type RegistryKey } from "./registry-key.ts";
 import { isRemoval, MARKER_TTL_MS } from "./registry-values.ts";
+import { SnapshotReader } from "./snapshot-reader.ts";
 import { TakeoverHistory } from "./takeover-history.ts";
 
 /** How often a follower without gaps confirms that it is at the end of the stream. */
@@ -24,11 +26,11 @@ const IDLE_TIMEOUT_MS = 30_000;
 
 /** One service's view of REGISTRY. */
 export interface RegistryProjection {
-  /** If true, records arrive without their payloads. */
+  /** If true, records may arrive without their payloads. */
   readonly headersOnly?: true;
   /**
-   * Applies a key's new record. `key` is undefined unless it is a workload's or an owner's. A removal
-   * whose marker has expired arrives as a marker with sequence 0.
+   * Applies a key's new record. `key` is undefined for a cluster's policies and for unknown keys. A
+   * removal whose marker has expired arrives as a marker with sequence 0.
    */
   readonly apply: (record: StoredRecord, key: RegistryKey | undefined) => void;
   /** Called when a full read is complete: the first, and each later one. */
@@ -125,7 +127,7 @@ export class RegistryFollower {
 
   /** Starts following. The follower ends with `tasks.dropAll()`. */
   start(): void {
-    this.#open(this.#read);
+    this.#open(this.#read, "snapshot");
     this.#context.tasks.start(this.#keepConfirming());
   }
 
@@ -150,36 +152,36 @@ export class RegistryFollower {
     this.#projection.lost(detail);
   }
 
-  #open(read: Read): void {
+  /** Only the first read starts from the snapshot. A later one follows from a doubt. */
+  #open(read: Read, source: "snapshot" | "stream" = "stream"): void {
     const { names, tasks } = this.#context;
     const { headersOnly } = this.#projection;
     const keys = { filters: [names.registryAll], ...(headersOnly && { headersOnly }) };
+    const what = { stream: "REGISTRY", from: "last-per-subject", ...keys } as const;
     this.#confirmedAt = tasks.moment();
-    const stop = tasks.follow(
-      { stream: "REGISTRY", from: "last-per-subject", ...keys },
-      {
-        record: (record) => {
-          if (!this.#skipTo(read, record.sequence - 1)) return;
-          read.position = record.sequence;
-          read.timeUnixMs = record.timeUnixMs;
-          const isKnown = read.found && this.#sequences.get(record.subject) === record.sequence;
-          if (read.found === undefined) this.#apply(record);
-          else read.found.set(record.subject, isKnown ? "unchanged" : record);
-          this.#notify(read);
-        },
-        caughtUp: (sequence) => {
-          if (!this.#skipTo(read, sequence)) return;
-          read.phase = "loaded";
-          if (read.gapEnd === 0) this.#settle(read);
-          this.#notify(read);
-        },
-        lost: (detail) => this.restart(detail),
-        refused: (detail) => {
-          read.refusal = detail;
-        },
+    const callbacks: FollowCallbacks = {
+      record: (record) => {
+        if (!this.#skipTo(read, record.sequence - 1)) return;
+        read.position = record.sequence;
+        read.timeUnixMs = record.timeUnixMs;
+        const isKnown = read.found && this.#sequences.get(record.subject) === record.sequence;
+        if (read.found === undefined) this.#apply(record);
+        else read.found.set(record.subject, isKnown ? "unchanged" : record);
+        this.#notify(read);
       },
-    );
-    this.#stops.push(stop);
+      caughtUp: (sequence) => {
+        if (!this.#skipTo(read, sequence)) return;
+        read.phase = "loaded";
+        if (read.gapEnd === 0) this.#settle(read);
+        this.#notify(read);
+      },
+      lost: (detail) => this.restart(detail),
+      refused: (detail) => {
+        read.refusal = detail;
+      },
+    };
+    const reader = source === "snapshot" && new SnapshotReader(this.#context, what, callbacks);
+    this.#stops.push(reader ? () => reader.end() : tasks.follow(what, callbacks));
   }
 
   /** Notes that no more records up to `sequence` will arrive. Returns false if the read is over. */
@@ -206,9 +208,9 @@ export class RegistryFollower {
   }
 
   #apply(record: StoredRecord): void {
-    if (isRemoval(record)) this.#sequences.delete(record.subject);
-    else this.#sequences.set(record.subject, record.sequence);
     const key = parseRegistryKey(this.#context.names, record.subject);
+    if (isRemoval(record)) this.#sequences.delete(record.subject);
+    else if (key?.kind !== "snapshot") this.#sequences.set(record.subject, record.sequence);
     if (key?.kind === "owner") this.takeovers.add(record);
     this.#projection.apply(record, key);
   }
@@ -290,7 +292,10 @@ export class RegistryFollower {
   #applyDifference(read: Read, found: NonNullable<Read["found"]>): void {
     const { revision } = this;
     const records = [...found.values()].filter((record) => record !== "unchanged");
-    const isRewritten = records.some((record) => record.sequence <= revision && !isRemoval(record));
+    const isValue = (record: StoredRecord) =>
+      !isRemoval(record) &&
+      parseRegistryKey(this.#context.names, record.subject)?.kind !== "snapshot";
+    const isRewritten = records.some((record) => record.sequence <= revision && isValue(record));
     if (isRewritten || read.position < revision) {
       this.restart(`its records up to ${revision} differ from those read earlier`);
       return;

@@ -9,6 +9,7 @@ const PARTITION_KEY = /^w\.(\d{1,3})\.([^.]+)$/;
 
 /** A parsed REGISTRY subject. */
 export type RegistryKey =
+  | { readonly kind: "snapshot" }
   | { readonly kind: "owner"; readonly partition: number }
   | { readonly kind: "workload"; readonly partition: number; readonly id: string };
 
@@ -16,6 +17,7 @@ export type RegistryKey =
 export function parseRegistryKey(names: Names, subject: string): RegistryKey | undefined {
   const head = names.registryAll.slice(0, -1);
   if (!subject.startsWith(head)) return undefined;
+  if (subject.startsWith("s.", head.length)) return { kind: "snapshot" };
   const match = PARTITION_KEY.exec(subject.slice(head.length));
   const partition = Number(match?.[1]);
   const key = match?.[2];

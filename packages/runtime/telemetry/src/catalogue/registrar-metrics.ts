@@ -9,6 +9,7 @@ export const REGISTRAR_METRICS: readonly MetricDescription[] = [
   gauge("ringwall_registry_revision", "Registry revision that this instance has read up to"),
   gauge("ringwall_registry_unreadable", "Records that this build can't read"),
   gauge("ringwall_registry_foreign_keys", "Keys in the REGISTRY bucket that belong to no workload"),
+  counter("ringwall_registry_snapshots_total", "Snapshots of the registry that were written"),
   gauge("ringwall_refused_rows", "Stored endpoint rows that are currently refused", {
     reason: ROW_REASONS,
   }),

@@ -114,8 +114,9 @@ export class SimStream {
     return last;
   }
 
-  /** The last message of a subject. */
+  /** The last message of a subject, or of the subjects that match a filter. */
   last(subject: string): StoredRecord | undefined {
+    if (/[*>]/.test(subject)) return this.#records.get(this.lastOf(subject));
     return this.#records.get(this.#bySubject.get(subject)?.at(-1) ?? 0);
   }
 

@@ -947,9 +947,6 @@ importers:
       '@ringwall/routes':
         specifier: workspace:*
         version: link:../../routes
-      '@ringwall/streams':
-        specifier: workspace:*
-        version: link:../../runtime/streams
       '@ringwall/text-formats':
         specifier: workspace:*
         version: link:../../base/text-formats

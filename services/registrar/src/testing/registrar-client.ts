@@ -23,6 +23,7 @@ export async function startRegistrar(
   nats: NatsServer,
   prefix: string,
   options: RegistrarOptions = {},
+  log: (line: string) => unknown = () => undefined,
 ): Promise<RunningRegistrar> {
   const created = Promise.withResolvers<LocalRegistry>();
   const service = await startService({
@@ -35,7 +36,7 @@ export async function startRegistrar(
       created.resolve(registrar.localRegistry);
       return registrar;
     },
-    logDestination: { write: () => undefined },
+    logDestination: { write: log },
   });
   await eventually("ready", () => service.problems().length === 0);
   return Object.assign(service, { registry: await created.promise });

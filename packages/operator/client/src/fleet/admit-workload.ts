@@ -1,4 +1,4 @@
-import { partitionOf } from "@ringwall/streams";
+import { partitionOf } from "@ringwall/wire/node";
 import { type Operator, unwrapResponse } from "../operator.ts";
 
 /** A workload to register manually. An omitted field keeps its stored value. */

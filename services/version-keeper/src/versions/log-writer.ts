@@ -71,8 +71,9 @@ const SIGNAL = "writer";
  *
  * A batch is ignored if it is unreadable, has older inputs than the log, or cites a commit that
  * CONFIG lacks. A delta means nothing without the batches before it, so the owner then sets
- * `#needsFull`. It ignores all deltas, and asks the renderers for a full batch with a backoff,
- * until it accepts one. A new epoch starts with a full batch too.
+ * `#needsFull`, as it does if records were removed from RENDERED before it read them. It ignores all
+ * deltas, and asks the renderers for a full batch with a backoff, until it accepts one. A new epoch
+ * starts with a full batch too.
  *
  * One append is in flight at a time, through `#end`. Two instances may both believe that they are
  * the writer, so correctness depends only on the fence. A new epoch is higher than the log's and
@@ -90,6 +91,8 @@ export class LogWriter {
   #task: number | undefined;
   #parts = new BatchAssembler();
   #renderedCreated = 0n;
+  /** The sequence that the next record of RENDERED has, unless records are missing. */
+  #nextRendered = 0;
   #needsFull = false;
   #nextRequestMs = 0;
   #requestBackoffMs = 0;
@@ -185,6 +188,7 @@ export class LogWriter {
   *#readRendered(): Task<void> {
     const start = yield* renderedStart(this.#context, this.#log);
     this.#renderedCreated = start.createdUnixNs;
+    this.#nextRendered = start.from;
     this.#parts = new BatchAssembler();
     this.#setNeedsFull(start.needsFull);
     this.#queue.open(start.from);
@@ -226,11 +230,12 @@ export class LogWriter {
   }
 
   *#handleBatchPart(record: StoredRecord): Task<void> {
+    if (record.sequence !== this.#nextRendered) this.#loseTrack();
+    this.#nextRendered = record.sequence + 1;
     const part = readBatch(record);
     if (part === undefined) {
       this.#context.outbox.count("ringwall_keeper_batches_ignored_total", { reason: "malformed" });
-      this.#parts = new BatchAssembler();
-      this.#setNeedsFull(true);
+      this.#loseTrack();
       return;
     }
     const batch = this.#parts.add(part, record.sequence, record.headers.traceparent);
@@ -245,6 +250,12 @@ export class LogWriter {
     // Start the span when the batch was stored, so that the trace has no gap between spans.
     const { wallMs } = this.#context.moment();
     yield* this.#accept(batch, Math.min(record.timeUnixMs, wallMs));
+  }
+
+  /** Call when a record of RENDERED is missing or unreadable. */
+  #loseTrack(): void {
+    this.#parts = new BatchAssembler();
+    this.#setNeedsFull(true);
   }
 
   *#whyIgnored(batch: CompleteBatch): Task<string | undefined> {

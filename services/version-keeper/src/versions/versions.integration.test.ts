@@ -90,6 +90,23 @@ describe("version assignment", () => {
     expect((await rig.policy(A)).policy?.inboundRules[0]?.peerCidrs).toEqual(["10.0.0.3/32"]);
   });
 
+  it("applies no delta after a batch that was removed before it was read", async () => {
+    const { keeper, inputs } = await ready();
+    const at = (revision: number) => inputsAt(inputs, revision);
+    await renderer.emit({ inputs: at(1), full: true, set: { [A]: body(), [B]: body() } });
+    await rig.hasSteps(A, "0>1");
+    await rig.end(keeper);
+    const removed = await renderer.emit({ inputs: at(2), set: { [A]: body("10.0.0.1") } });
+    await renderer.emit({ inputs: at(3), set: { [B]: body("10.0.0.2") } });
+    await rig.bus.jsm.streams.deleteMessage("rw-RENDERED", removed, false);
+    renderer.isWanted = false;
+    await rig.keeper();
+    await renderer.awaitRequest();
+    await renderer.emit({ inputs: at(4), full: true, set: { [A]: body("10.0.0.1"), [B]: body() } });
+    await rig.hasSteps(A, "0>1", "1>2");
+    await rig.hasSteps(B, "0>1");
+  });
+
   it("processes a split batch when its last part arrives", async () => {
     const { inputs } = await ready();
     const first = await renderer.message({

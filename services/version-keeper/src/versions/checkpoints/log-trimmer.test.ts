@@ -1,6 +1,7 @@
+import { Outbox, Tasks } from "@ringwall/actor";
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { sizeCut } from "./log-trimmer.ts";
+import { LogTrimmer, sizeCut } from "./log-trimmer.ts";
 
 const LIMIT = 1000;
 
@@ -29,4 +30,13 @@ describe("sizeCut", () => {
       ),
     );
   });
+});
+
+it("keeps the unread batches of RENDERED if a checkpoint is from before its rollback", () => {
+  const at = (sequence) => ({ epoch: 1n, rendered: { streamCreatedUnixNs: 1n, sequence } });
+  const outbox = new Outbox();
+  const checkpoints = { complete: () => [at(20n), at(64n)] };
+  const trimmer = new LogTrimmer({ names: {}, outbox, versions: at(31n), checkpoints });
+  new Tasks(outbox, "task").start(trimmer.trim());
+  expect(JSON.stringify(outbox.takeEffects())).toContain('"stream":"RENDERED","below":31');
 });

@@ -87,7 +87,9 @@ export class LogTrimmer {
     const { rendered } = versions;
     const taken = this.isOverLimit ? rendered : this.#olderCheckpoint()?.rendered;
     if (taken !== undefined && taken.streamCreatedUnixNs === rendered?.streamCreatedUnixNs) {
-      yield* this.#trimBelow("RENDERED", names.renderedAll, Number(taken.sequence));
+      // After a rollback of RENDERED, a checkpoint can be ahead of the last consumed batch.
+      const below = Math.min(Number(taken.sequence), Number(rendered.sequence));
+      yield* this.#trimBelow("RENDERED", names.renderedAll, below);
     }
     yield* this.#trimBelow("VERSIONS", names.versionsAll, this.#versionsCut());
   }

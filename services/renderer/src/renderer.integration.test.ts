@@ -131,7 +131,7 @@ describe("renderer", () => {
     expect(last?.batch).toMatchObject({ inputs: { registryRevision }, set: [] });
   });
 
-  it("emits the same bodies after a restart, in one full batch", async () => {
+  it("emits the same bodies after a restart, in one full batch if they have no versions yet", async () => {
     await plane.workload("db", { labels: { app: "db" }, addresses: ["10.0.0.1"] });
     await plane.commit({ [RULESET]: rules(5432) });
     const before = await start("one");

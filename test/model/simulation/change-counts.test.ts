@@ -209,7 +209,7 @@ describe("with 10,000 pods on 100 nodes", () => {
     });
   }, 900_000);
 
-  it("a restart during which three pods change gives versions and pushes only for them", () => {
+  it("a restart during which three pods change stores and pushes only what follows from them", () => {
     const tally = changes.get("restart");
     const reached = [...tally.hosts].filter(([, { guests, fsyncs }]) => guests + fsyncs > 0);
     const concerned = new Set([...admitters, ...moved].map(({ host }) => host));
@@ -217,6 +217,13 @@ describe("with 10,000 pods on 100 nodes", () => {
     expect(new Set(tally.versions)).toEqual(new Set(admitters.map(({ id }) => id)));
     expect(new Set(reached.map(([host]) => host))).toEqual(concerned);
     expect(tally.guests).toBe(13);
+    // The wide sets and their list, and a body and its set for each render.
+    expect(tally.streams.get("CONTENT").records).toBeLessThanOrEqual(2 + 3 * 2);
+    // The renderer's first batch, and at most one for each of the three.
+    for (const log of ["RENDERED", "VERSIONS"])
+      expect(tally.streams.get(log).records, log).toBeLessThanOrEqual(1 + 3);
+    for (const stream of ["CONTENT", "RENDERED", "VERSIONS"])
+      expect(tally.streams.get(stream).bytes, stream).toBeLessThan(2 * KIB);
     // Each partition's owner, and the three.
     expect(tally.streams.get("REGISTRY").records).toBeLessThanOrEqual(64 + 3);
   });

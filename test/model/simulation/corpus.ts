@@ -153,6 +153,8 @@ export function corpus(): readonly CorpusEntry[] {
     { seed: 12_261_243, steps: 500, partitions: 4, singleServer: false },
     // A workload that was removed while it waited for its flag got its enforced body.
     { seed: 24, steps: 300, partitions: 4, singleServer: false },
+    // After a rollback of RENDERED, batches were trimmed before the version-keeper had read them.
+    { seed: FIRST_WIDE_SEED + 22, steps: 200, partitions: 4, singleServer: false },
     ...WITH_GUESTS.map((entry) => ({ ...entry, partitions: 4 })),
     // A version-keeper was cut off while VERSIONS was trimmed, and then wrote from outdated heads.
     { seed: FIRST_MARKER_SEED + 1, steps: 300, partitions: 4, singleServer: true },

@@ -1,6 +1,6 @@
 import type { Task } from "@ringwall/actor";
 import type { Head } from "@ringwall/engine";
-import type { BatchContent } from "@ringwall/streams";
+import type { BatchContent, VersionLog } from "@ringwall/streams";
 import type { Inputs } from "@ringwall/wire";
 import type { LastBody, RefusedWorkloads } from "../refused/refused-workloads.ts";
 import type { WantedBody } from "../refused/wanted-body.ts";
@@ -26,7 +26,7 @@ interface Refused {
 /** Collects the differences from what the log says, and updates `emitted` to match. */
 export class BatchDraft implements BatchContent {
   readonly inputs: Inputs;
-  readonly full: boolean;
+  full: boolean;
   readonly emitted: Map<string, Emitted>;
   readonly set = new Map<string, string[]>();
   readonly removed: string[] = [];
@@ -65,6 +65,22 @@ export class BatchDraft implements BatchContent {
 
   addRefused(refused: Refused): void {
     this.#unamended.push(refused);
+  }
+
+  /** Turns a full batch into the delta that has the same effect on these versions. Call it before `amend`. */
+  reduceTo({ heads, refused, waiting }: VersionLog): void {
+    this.full = false;
+    const differs = (id: string, digest: string): boolean =>
+      heads.get(id)?.digest !== digest || refused.has(id) || waiting.has(id);
+    for (const [digest, workloads] of this.set) {
+      const changed = workloads.filter((id) => differs(id, digest));
+      if (changed.length > 0) this.set.set(digest, changed);
+      else this.set.delete(digest);
+    }
+    const unamended = new Set(this.#unamended.map(({ id }) => id));
+    const live = heads.keys().filter((id) => heads.get(id)?.digest !== "");
+    for (const id of new Set([...live, ...refused.keys(), ...waiting.keys()]))
+      if (!this.emitted.has(id) && !unamended.has(id)) this.removed.push(id);
   }
 
   /** Adds the refusals with their amended last bodies, whose objects go into `objects`. Throws EffectFailed. */

@@ -18,6 +18,7 @@ import {
   readBatch,
   sameInputs,
   sameWideSets,
+  type VersionLog,
   wideSetsOf,
 } from "@ringwall/streams";
 import { type Inputs, toHex } from "@ringwall/wire";
@@ -29,6 +30,7 @@ import type { LastBody, RefusedWorkloads } from "../refused/refused-workloads.ts
 import type { RegistryFeed } from "../registry/registry-feed.ts";
 import { BatchDraft, type Emitted } from "./batch-draft.ts";
 import type { Heads } from "./heads.ts";
+import type { VersionedBodies } from "./versioned-bodies.ts";
 
 const SIGNAL = "writer";
 
@@ -46,6 +48,7 @@ interface LogWriterDeps {
   readonly content: ContentStore;
   readonly gate: RenderGate;
   readonly refused: RefusedWorkloads;
+  readonly versioned: VersionedBodies;
   /** Called when `isLoaded` or `written` has changed. */
   readonly moved: () => void;
 }
@@ -60,7 +63,7 @@ interface Position {
   readonly inherited: Inputs | undefined;
   /** True once one of this writer's batches has renewed a guest. */
   hasRenewed?: true;
-  /** Each workload's state in the log. Undefined until this writer has emitted a full batch. */
+  /** Each workload's state in the log. Undefined until this writer has emitted a batch. */
   emitted: Map<string, Emitted> | undefined;
   /** The workloads that the last batch has left waiting, or has refused as unreadable. */
   withheld: readonly string[];
@@ -77,7 +80,8 @@ interface Position {
  * - It is waiting while nothing is rendered yet, the control plane is held, or its CONFIG or
  *   REGISTRY position is behind the log's.
  * - It is emitting while it stores the content of a batch and then appends the batch. The first
- *   batch after loading is a full one, and later ones are deltas unless a full one is requested.
+ *   batch after loading has what differs from VERSIONS, and is a full one unless VERSIONS has reached
+ *   the end of the log. Later ones are deltas unless a full one is requested.
  *   Renders that end during an append share the next batch.
  * - It is idle when the log is up to date. It then checks now and again that no other instance has
  *   appended.
@@ -135,6 +139,7 @@ export class LogWriter {
     this.#needsFull = false;
     this.#position = undefined;
     this.#deps.gate.clearLogHold();
+    this.#deps.versioned.release();
   }
 
   /**
@@ -181,13 +186,14 @@ export class LogWriter {
   }
 
   *#load(): Task<Position> {
-    const { context, gate } = this.#deps;
+    const { context, gate, versioned } = this.#deps;
     const { names } = context;
     // The keepers must confirm this run's inputs before the log is compared with them.
     while (!gate.isConfirmed) yield* waitForSignal(SIGNAL, POLL_INTERVAL_MS);
     for (;;) {
       const record = yield* readLast("RENDERED", names.rendered);
       const last = record ?? (yield* readLast("RENDERED", names.renderedAll));
+      if (record !== undefined) versioned.prepare();
       // An unreadable record still provides the fence sequence, and a full batch supersedes it.
       const inputs = last && readBatch(last)?.inputs;
       // The batch that referred to lost inputs may itself be gone.
@@ -201,12 +207,17 @@ export class LogWriter {
   }
 
   *#emitFrom(position: Position): Task<never> {
-    const { gate, heads } = this.#deps;
+    const { gate, heads, versioned } = this.#deps;
     for (;;) {
+      const mayBeFirst = position.emitted === undefined && heads.inputs !== undefined;
+      const versions = mayBeFirst
+        ? yield* versioned.after(position.sequence, position.inputs)
+        : undefined;
       const { inputs } = heads;
       const mayEmit = gate.reason === undefined && !isBelow(inputs, position.inputs);
       if (inputs !== undefined && mayEmit && this.#isDue(position)) {
-        yield* this.#emit(position, inputs);
+        yield* this.#emit(position, inputs, this.#needsFull ? undefined : versions);
+        versioned.release();
       } else {
         yield* waitForSignal(SIGNAL, POLL_INTERVAL_MS);
         if (!this.#isDue(position)) yield* this.#checkLogEnd(position);
@@ -234,14 +245,17 @@ export class LogWriter {
       throw new EffectFailed("append", "fence-lost", "another renderer has stored policies");
   }
 
-  *#emit(position: Position, inputs: Inputs): Task<void> {
+  /** `versions` reflect the whole log. */
+  *#emit(position: Position, inputs: Inputs, versions: VersionLog | undefined): Task<void> {
     const { context, source, content, refused, moved } = this.#deps;
     const beganMs = context.moment().monotonicMs;
     const batch = this.#assemble(position, inputs);
+    if (versions !== undefined) batch.reduceTo(versions);
     const objects = content.unstored(source, [...batch.set.keys(), wideSetsOf(inputs)]);
     const joined = this.#traces.take();
     yield* batch.amend(refused, objects);
-    if (!batch.full && batch.isEmpty && sameInputs(inputs, position.inputs)) return;
+    if (position.emitted === batch.emitted && batch.isEmpty && sameInputs(inputs, position.inputs))
+      return;
     const trace = joined && childTrace(joined.parent, context.moment().random);
     yield* content.ensure(objects);
     for (const payload of encodeBatch(batch)) {

@@ -3,7 +3,7 @@ import type { BodyChanges, ContentObject, Engine } from "@ringwall/engine";
 import type { Content } from "@ringwall/rendered";
 import type { Inputs } from "@ringwall/wire";
 import type { RendererContext } from "../context.ts";
-import { VersionedBodies } from "./versioned-bodies.ts";
+import type { VersionedBodies } from "../log/versioned-bodies.ts";
 import { WantedBody } from "./wanted-body.ts";
 import { WholeBodies } from "./whole-bodies.ts";
 
@@ -32,10 +32,9 @@ export class RefusedWorkloads {
   readonly #amended = new Map<string, Content>();
   #hasSeenQuarantine = false;
 
-  /** `revisit` is called with workloads for which `amend` may have a new result. */
-  constructor(context: RendererContext, revisit: (workloads: readonly string[]) => void) {
+  constructor(context: RendererContext, versioned: VersionedBodies) {
     this.#context = context;
-    this.#versioned = new VersionedBodies(context, revisit);
+    this.#versioned = versioned;
     this.#whole = new WholeBodies(context);
   }
 

@@ -287,4 +287,15 @@ export const STORING: readonly Mutation[] = [
       },
     ],
   },
+  {
+    name: "forget-removals-in-a-first-batch",
+    description: "a new renderer leaves out the workloads that were removed while none ran",
+    patches: [
+      {
+        file: "renderer/src/log/batch-draft.ts",
+        find: "if (!this.emitted.has(id) && !unamended.has(id)) this.removed.push(id);",
+        replace: ";",
+      },
+    ],
+  },
 ];

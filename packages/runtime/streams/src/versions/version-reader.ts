@@ -65,6 +65,8 @@ export class VersionReader {
   #streamAtStart: StreamState | undefined;
   #former: FormerPartitions | undefined;
   #endCheckpoints: () => void = () => undefined;
+  #endVersions: () => void = () => undefined;
+  #task: number | undefined;
 
   constructor(deps: VersionReaderDeps) {
     this.#deps = deps;
@@ -90,7 +92,15 @@ export class VersionReader {
   }
 
   start(): void {
-    this.#deps.context.tasks.start(this.#run());
+    this.#task = this.#deps.context.tasks.start(this.#run());
+  }
+
+  /** Stops reading for good. */
+  stop(): void {
+    this.#lost ??= "the reader was stopped";
+    if (this.#task !== undefined) this.#deps.context.tasks.drop(this.#task);
+    this.#endCheckpoints();
+    this.#endVersions();
   }
 
   /** Invalidates what was read and re-reads both streams, VERSIONS from its beginning. */
@@ -125,7 +135,7 @@ export class VersionReader {
     const from = isWhole ? "all" : firstUncovered(versions, before);
     let isRead = false;
     let { lastSequence } = before;
-    const end = context.tasks.follow(
+    this.#endVersions = context.tasks.follow(
       { stream: "VERSIONS", from },
       {
         record: (record) => {
@@ -151,7 +161,7 @@ export class VersionReader {
         this.reload("the stream was replaced while it was being read");
     }
     yield* this.#until(() => false);
-    end();
+    this.#endVersions();
   }
 
   /** Waits until `holds` returns true or the stream is lost. */

@@ -161,7 +161,7 @@ class Gateway implements ServiceReducer {
     this.#others = others;
     this.#index = index;
     this.#events = events;
-    this.#hellos = new HelloListener({ context, logs, authorizer, inbox, ...peers });
+    this.#hellos = new HelloListener({ context, logs, authorizer, inbox, ...peers, ...sessions });
     this.#components = [
       logs,
       content,

@@ -11,6 +11,12 @@ const SIGNAL = "content";
 /** Content objects by digest in hex. */
 export type Objects = ReadonlyMap<string, Uint8Array>;
 
+interface EnsureOptions {
+  /** Default: the option `contentAgeMs`. */
+  readonly maxAgeMs?: number;
+  readonly isWanted?: () => boolean;
+}
+
 /** Writes content objects to the CONTENT stream and caches when each was last written. */
 export class ContentStore {
   readonly #context: RendererContext;
@@ -25,14 +31,16 @@ export class ContentStore {
 
   /**
    * Ensures that each object was written within the last `maxAgeMs`. A batch may
-   * refer to the objects only after this returns. Throws EffectFailed.
+   * refer to the objects only after this returns true. It gives up and returns false once
+   * `isWanted` does. Throws EffectFailed.
    */
-  *ensure(objects: Objects, maxAgeMs: number = this.#context.options.contentAgeMs): Task<void> {
+  *ensure(objects: Objects, { maxAgeMs, isWanted }: EnsureOptions = {}): Task<boolean> {
     let missing = [...objects];
     for (;;) {
       // Objects that were found fresh are not checked again, or a slow write would never finish.
       missing = missing.filter(([digest]) => !this.#isFresh(digest, maxAgeMs));
-      if (missing.length === 0) return;
+      if (isWanted?.() === false) return false;
+      if (missing.length === 0) return true;
       const mine = missing.filter(([digest]) => !this.#inFlight.has(digest));
       if (mine.length > 0) {
         yield* this.#put(mine.slice(0, OBJECTS_PER_CHAIN));

@@ -1,5 +1,6 @@
 import { createHash } from "node:crypto";
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
+import { quarantineEdits } from "@ringwall/policy";
 import { commitId, names, partitionOf } from "@ringwall/streams";
 import {
   ConfigCommitSchema,
@@ -132,6 +133,73 @@ describe("while no registrar stores the flag of an enforced workload", () => {
     bus.advance(200);
     const last = batchesOf(bus).at(-1);
     expect([workloadsOf(last), last.inputs.registryRevision]).toEqual([["db"], BigInt(revision)]);
+  });
+});
+
+describe("a new quarantine", () => {
+  function storeQuarantine(bus: ScriptedBus, parent: Uint8Array<ArrayBuffer>): void {
+    const added = [{ workload: "db", addresses: [], allowedPrefixes: [], allowedWorkloads: [] }];
+    const change = { added, released: [], isUnenforced: () => false };
+    const { rulesets } = quarantineEdits({ rulesets: [], inventory: [] }, change);
+    rulesets.reduce((last, { path, text }) => storeCommit(bus, last, text, path), parent);
+  }
+
+  it("is urgent in one batch only", () => {
+    const bus = begin((each) => {
+      storeQuarantine(each, storeCommit(each));
+      storeWorkload(each, "db");
+      storeWorkload(each, "web");
+    });
+    storeWorkload(bus, "api");
+    bus.advance(1_000);
+    expect(batchesOf(bus).map(({ urgent }) => urgent)).toEqual([["db"], []]);
+  });
+
+  it("replaces a batch whose content is being stored, and takes its changes along", () => {
+    let head = new Uint8Array();
+    const bus = begin((each) => {
+      head = storeCommit(each);
+      storeWorkload(each, "db");
+      storeWorkload(each, "web");
+    });
+    // The content is stored again once it is a minute old.
+    bus.advance(61_000);
+    // After this render, the next two records share one.
+    storeWorkload(bus, "db");
+    bus.advance(0);
+    const before = batchesOf(bus).length;
+    bus.withhold = ({ stream }) => stream === "CONTENT";
+    const web = NAMES.registryWorkload(partitionOf("web"), "web");
+    bus.store("REGISTRY", web, new Uint8Array(), { "KV-Operation": "DEL" });
+    storeWorkload(bus, "api");
+    bus.advance(200);
+    storeQuarantine(bus, head);
+    bus.advance(200);
+    bus.withhold = () => false;
+    bus.release();
+    const later = batchesOf(bus).slice(before);
+    expect(later.map((batch) => [batch.urgent, workloadsOf(batch), batch.removed])).toEqual([
+      [["db"], ["api", "db"], ["web"]],
+    ]);
+  });
+
+  it("has its workload's flag requested without those of others", () => {
+    const ids = Array.from({ length: 500 }, (_, at) => `web-${at}`);
+    const units = [...ids.filter((id) => partitionOf(id) === partitionOf("db")).slice(0, 2), "db"];
+    const bus = begin((each) => {
+      let head = storeCommit(each);
+      for (const id of units) {
+        const text = `kind: Inventory\nname: ${id}\nworkload: ${id}\nmode: enforced\n`;
+        head = storeCommit(each, head, text, `policy/inventory/${id}/inventory.yaml`);
+        storeWorkload(each, id);
+      }
+      storeQuarantine(each, head);
+    });
+    const { payload } = bus.effects.find(
+      (each) => each.kind === "request" && !each.subject.endsWith(".held"),
+    );
+    expect(units).toHaveLength(3);
+    expect(units.filter((id) => Buffer.from(payload).includes(id))).toEqual(["db"]);
   });
 });
 

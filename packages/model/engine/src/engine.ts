@@ -7,6 +7,7 @@ import type {
   SourceChange,
 } from "./body-source.ts";
 import { type EngineSizes, sizesOf } from "./engine-sizes.ts";
+import { withPeers } from "./peers/quarantine-peers.ts";
 import { PendingChanges } from "./pending.ts";
 import type { EndpointCounts } from "./routes/buckets.ts";
 import type { RouteReport } from "./routes/route-store.ts";
@@ -117,6 +118,19 @@ export class Engine {
   /** True if the configuration of the last flush has a quarantine's rulesets. */
   get hasQuarantineRules(): boolean {
     return this.#state.quarantines.hasRulesets;
+  }
+
+  /** The ids of the quarantined workloads, as of the last flush. */
+  get quarantined(): ReadonlySet<string> {
+    return this.#state.quarantines.isolation.workloads;
+  }
+
+  /**
+   * Returns the known workloads among `ids`, and then those that an allow rule connects with them, up to
+   * `limit` in all. Call it only between flushes.
+   */
+  withPeers(ids: readonly string[], limit: number): readonly string[] {
+    return withPeers(this.#state, ids, limit);
   }
 
   /** Returns counts of the objects that the engine holds. */

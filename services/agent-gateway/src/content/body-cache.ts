@@ -16,6 +16,7 @@ interface Assembly {
   manifest: Uint8Array | undefined;
   readonly parts: Map<string, Uint8Array>;
   readonly missing: Set<string>;
+  isUrgent?: true;
 }
 
 /** A cache of bodies by digest. Assembles each body on demand from objects in CONTENT. */
@@ -79,6 +80,14 @@ export class BodyCache {
       return this.#find(digest);
     }
     return found;
+  }
+
+  /** Reads the parts of a body that is being assembled before those of others. */
+  hurry(digest: string): void {
+    const assembly = this.#assemblies.get(digest);
+    if (assembly === undefined || assembly.isUrgent) return;
+    assembly.isUrgent = true;
+    for (const object of assembly.missing) this.#objects.load(object, true);
   }
 
   /** Keeps a body and its parts in memory, used or not, until each call is undone by `unpin`. */
@@ -203,7 +212,7 @@ export class BodyCache {
     const waiting = this.#waiting.get(object) ?? new Set();
     waiting.add(digest);
     this.#waiting.set(object, waiting);
-    this.#objects.load(object);
+    this.#objects.load(object, assembly.isUrgent);
   }
 
   #advance(digest: string, assembly: Assembly): void {

@@ -26,6 +26,8 @@ const PARTIAL_LIMIT = 64;
 interface Read {
   /** Number of failed attempts. */
   misses: number;
+  /** True while the next attempt waits in a queue. */
+  isQueued: boolean;
 }
 
 /** Callbacks for the outcomes of object reads. */
@@ -47,6 +49,7 @@ export class ObjectCache {
   readonly #cache = new GenerationalCache<Uint8Array>(CACHE_BYTES, (bytes) => bytes.length + 200);
   readonly #reads = new Map<string, Read>();
   readonly #queue: TaskQueue;
+  readonly #urgentQueue: TaskQueue;
   readonly #partial = new Map<string, Uint8Array[]>();
   /** Digests to request in the next `content.want` batch. */
   #wanted: string[] = [];
@@ -55,6 +58,7 @@ export class ObjectCache {
     this.#context = context;
     this.#events = events;
     this.#queue = new TaskQueue(context.tasks, READS);
+    this.#urgentQueue = new TaskQueue(context.tasks, READS);
     const prefix = context.names.content("", 0).slice(0, -2).replace(/[.$]/g, "\\$&");
     this.#pattern = new RegExp(`^${prefix}([0-9a-f]{64})\\.(\\d+)$`);
   }
@@ -87,13 +91,11 @@ export class ObjectCache {
     return this.#cache.get(digest);
   }
 
-  /** Starts reading an object, unless a read of it is already in progress. */
-  load(digest: string): void {
-    if (!this.#reads.has(digest)) {
-      const read = { misses: 0 };
-      this.#reads.set(digest, read);
-      this.#queue.add(() => this.#read(digest, read));
-    }
+  /** Starts reading an object, unless a read of it is already in progress. An urgent read waits for no ordinary one. */
+  load(digest: string, isUrgent = false): void {
+    if (this.#reads.has(digest) && !isUrgent) return;
+    const read = this.#reads.getOrInsert(digest, { misses: 0, isQueued: true });
+    (isUrgent ? this.#urgentQueue : this.#queue).add(() => this.#read(digest, read));
   }
 
   /** True if any of the objects was not found and is still being retried. */
@@ -114,8 +116,10 @@ export class ObjectCache {
 
   *#read(digest: string, read: Read): Task<void> {
     const { names, tasks } = this.#context;
-    // While this read was queued, the object may have arrived or the read may have been cancelled.
-    if (this.#reads.get(digest) !== read) return;
+    // While this read was queued, the object may have arrived, or the read may have been cancelled or
+    // started from the other queue.
+    if (this.#reads.get(digest) !== read || !read.isQueued) return;
+    read.isQueued = false;
     const bytes = yield* attempt(readObject("CONTENT", (index) => names.content(digest, index)));
     if (this.#reads.get(digest) !== read) return;
     if (bytes instanceof Uint8Array) {
@@ -134,6 +138,7 @@ export class ObjectCache {
     yield* pause(backoffMs(read.misses, RETRY_MS, RETRY_CAP_MS));
     if (this.#reads.get(digest) !== read) return;
     if (this.#wanted.push(digest) === 1) this.#context.tasks.start(this.#requestMissing());
+    read.isQueued = true;
     this.#queue.add(() => this.#read(digest, read));
   }
 

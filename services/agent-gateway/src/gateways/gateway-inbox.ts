@@ -116,6 +116,7 @@ export class GatewayInbox {
           }
         }
       }
+      this.#deps.urgent.callHosts();
     }
   }
 }

@@ -3,7 +3,9 @@ import type { GatewayContext } from "../context.ts";
 import type { Logs } from "../logs/logs.ts";
 import type { AgentAuthorizer } from "../session/agent-authorizer.ts";
 import type { AgentInbox } from "../session/agent-inbox.ts";
+import type { UrgentWorkloads } from "../session/urgent-workloads.ts";
 import type { GatewayFailureDetector } from "./failure-detector.ts";
+import { HelloQueue } from "./hello-queue.ts";
 import type { UnansweredHellos } from "./unanswered-hellos.ts";
 import type { Withdrawal } from "./withdrawal.ts";
 
@@ -14,6 +16,7 @@ interface HelloListenerDeps {
   readonly logs: Logs;
   readonly authorizer: AgentAuthorizer;
   readonly inbox: AgentInbox;
+  readonly urgent: UrgentWorkloads;
   readonly watch: GatewayFailureDetector;
   readonly unanswered: UnansweredHellos;
   readonly withdrawal: Withdrawal;
@@ -25,6 +28,7 @@ interface HelloListenerDeps {
  */
 export class HelloListener {
   readonly #deps: HelloListenerDeps;
+  readonly #queue: HelloQueue;
   /** Unsubscribe functions, for the queue group and for the subscription to all Hellos. */
   #unsubscribeQueue: (() => void) | undefined;
   #unsubscribeAll: (() => void) | undefined;
@@ -32,6 +36,9 @@ export class HelloListener {
 
   constructor(deps: HelloListenerDeps) {
     this.#deps = deps;
+    this.#queue = new HelloQueue(deps.context.tasks, deps.urgent, ({ hello, isLate }) =>
+      deps.inbox.handleHello(hello, isLate),
+    );
   }
 
   /** Starts the periodic check for unanswered Hellos. */
@@ -54,19 +61,28 @@ export class HelloListener {
     if (this.#isStopped || withdrawal.isActive || logs.wrongEnvironment !== "") {
       this.#unsubscribeQueue?.();
       this.#unsubscribeQueue = undefined;
+      this.#queue.clear();
     } else if (this.#unsubscribeQueue === undefined && logs.loading === "") {
-      this.#unsubscribeQueue = this.#listen(
-        (hello) => this.#deps.inbox.handleHello(hello),
-        "gateway",
-      );
+      this.#unsubscribeQueue = this.#listen((hello) => this.#receive(hello, false), "gateway");
+      this.#deps.urgent.callHosts();
     }
+  }
+
+  #receive(hello: Delivery, isLate: boolean): void {
+    const { context, logs, authorizer, inbox } = this.#deps;
+    const workload = authorizer.authorize(hello)?.workload;
+    if (workload === undefined || (isLate && this.#queue.has(workload))) return;
+    if (isLate) context.outbox.count("ringwall_orphaned_hellos_total");
+    // An agent can use any number of unregistered ids, so their Hellos must not be kept.
+    if (logs.registry.has(workload)) this.#queue.add(workload, { hello, isLate });
+    else inbox.handleHello(hello, isLate);
   }
 
   /**
    * While this gateway stands in for a dead one, watches all Hellos and accepts unanswered ones.
    */
   #answerOrphanedHellos(): void {
-    const { context, watch, unanswered, inbox } = this.#deps;
+    const { context, watch, unanswered } = this.#deps;
     const { monotonicMs } = context.moment();
     if (this.#unsubscribeQueue !== undefined && watch.isStandIn(monotonicMs)) {
       this.#unsubscribeAll ??= this.#listen((hello) => this.#trackHello(hello));
@@ -75,10 +91,7 @@ export class HelloListener {
       this.#unsubscribeAll = undefined;
       unanswered.clear();
     }
-    for (const hello of unanswered.takeOverdue(monotonicMs)) {
-      context.outbox.count("ringwall_orphaned_hellos_total");
-      inbox.handleHello(hello, true);
-    }
+    for (const hello of unanswered.takeOverdue(monotonicMs)) this.#receive(hello, true);
   }
 
   #trackHello(hello: Delivery): void {

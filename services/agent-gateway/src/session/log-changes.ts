@@ -103,6 +103,7 @@ export class LogChanges {
       this.#deps;
     const log = logs.versions;
     if (change.all) index.invalidate();
+    if (change.urgent !== undefined) this.#deps.urgent.add(change.urgent);
     const trace = this.#trace(record);
     for (const advance of change.advances) {
       events.addAdvance(advance, log.epoch);

@@ -18,6 +18,7 @@ import type { DownSender } from "./down-sender.ts";
 import type { EnforcementReporter } from "./enforcement-reporter.ts";
 import type { Member, Session } from "./session.ts";
 import type { PendingPush, PolicyVersion, PushOutcome } from "./sync-state.ts";
+import type { UrgentWorkloads } from "./urgent-workloads.ts";
 import type { VersionConflicts } from "./version-conflicts.ts";
 
 const NO_BYTES = new Uint8Array();
@@ -38,6 +39,7 @@ interface ReconcilerDeps {
   readonly downs: DownSender;
   readonly transfers: ChunkedSender;
   readonly traces: ChangeTraces;
+  readonly urgent: UrgentWorkloads;
   readonly conflicts: VersionConflicts;
   readonly enforcementReporter: EnforcementReporter;
   /** Called with the body of a host's head, each time that it is found fit for the host. */
@@ -368,6 +370,7 @@ export class Reconciler {
     const members = this.#awaiting.get(digest) ?? new Set();
     members.add(member);
     this.#awaiting.set(digest, members);
+    if (this.#deps.urgent.has(member.agent.workload)) this.#deps.bodies.hurry(digest);
   }
 
   #showHead({ agent, status }: Member, state: AgentState, detail: string): void {

@@ -21,6 +21,7 @@ import { Reconciler } from "./reconciler.ts";
 import { ReportForwarder, type ReportListener } from "./report-forwarder.ts";
 import type { Member, Session } from "./session.ts";
 import { SessionTable } from "./session-table.ts";
+import { UrgentWorkloads } from "./urgent-workloads.ts";
 import { VersionConflicts } from "./version-conflicts.ts";
 
 /** Maximum number of sessions reconciled in one step. */
@@ -109,14 +110,28 @@ export function createSessions(
       reports.forget(guest);
     },
   });
+  const downs = new DownSender(context, logs);
+  const urgent = new UrgentWorkloads({ context, logs, table, downs });
+  const urgentSessions = () => urgent.hosts().map((host) => table.get(host));
+  const urgentGuests = () => urgentSessions().map((session) => session && guests.of(session));
   // Guests have a queue of their own, so that a host's policy never waits behind theirs.
-  const sessionQueue = new ReconcileQueue<Session>(context.tasks, SESSIONS_PER_STEP, (session) => {
-    if (session.presence.isOpen) reconciler.reconcile(session);
-  });
-  const hostQueue = new ReconcileQueue<HostedGuests>(context.tasks, HOSTS_PER_STEP, (hosted) => {
-    pusher.serve(hosted);
-    containers.review(hosted.link);
-  });
+  const sessionQueue = new ReconcileQueue<Session>(
+    context.tasks,
+    SESSIONS_PER_STEP,
+    urgentSessions,
+    (session) => {
+      if (session.presence.isOpen) reconciler.reconcile(session);
+    },
+  );
+  const hostQueue = new ReconcileQueue<HostedGuests>(
+    context.tasks,
+    HOSTS_PER_STEP,
+    urgentGuests,
+    (hosted) => {
+      pusher.serve(hosted);
+      containers.review(hosted.link);
+    },
+  );
   const reevaluate = (member: Member): void => {
     if (member.link === undefined) sessionQueue.add(member);
     else guests.markDirty(member);
@@ -141,7 +156,6 @@ export function createSessions(
     settled: reevaluate,
     awaitsConfirmation,
   });
-  const downs = new DownSender(context, logs);
   const containers: ContainerGuests = new ContainerGuests({
     context,
     logs,
@@ -157,6 +171,7 @@ export function createSessions(
     deltas: content.deltas,
     downs,
     traces,
+    urgent,
     transfers: new ChunkedSender(context, downs),
     conflicts: new VersionConflicts(context, logs, reevaluate),
     enforcementReporter: new EnforcementReporter(context),
@@ -193,6 +208,7 @@ export function createSessions(
     listings,
     containers,
     queue,
+    urgent,
     reports,
     flows,
     traces,

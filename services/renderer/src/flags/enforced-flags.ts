@@ -59,7 +59,7 @@ export class EnforcedFlags {
 
   /**
    * Returns a partition's next request, if any. A flag is cleared only once the log, which is `written` up to
-   * a commit, refers to the commit that has weakened its workload.
+   * a commit, refers to the commit that has weakened its workload. A quarantine's flag waits for no others.
    */
   nextRequest(
     partition: number,
@@ -73,7 +73,9 @@ export class EnforcedFlags {
     const at = change === "set" ? this.#heads.inputs : change;
     if (at === undefined) return undefined;
     const workloads = pending.filter(([, each]) => each === change).map(([id]) => id);
-    return { workloads: workloads.slice(0, FLAGS_PER_REQUEST), enforced: change === "set", at };
+    const quarantined = workloads.filter((id) => this.#heads.isQuarantined(id));
+    const due = quarantined.length > 0 ? quarantined : workloads;
+    return { workloads: due.slice(0, FLAGS_PER_REQUEST), enforced: change === "set", at };
   }
 
   #isEnforced(id: string): boolean {

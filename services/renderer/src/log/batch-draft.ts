@@ -33,6 +33,10 @@ export class BatchDraft implements BatchContent {
   readonly refused = new Map<string, string>();
   readonly renewed: string[] = [];
   readonly waiting: string[] = [];
+  urgent: readonly string[] = [];
+  /** What `emitted` had for the workloads that this draft has changed in it. */
+  readonly #replaced: [string, Emitted | undefined][] = [];
+  readonly #ownsEmitted: boolean;
   /** Their bodies require reads, so `amend` adds them. */
   readonly #unamended: Refused[] = [];
 
@@ -40,6 +44,7 @@ export class BatchDraft implements BatchContent {
   constructor(inputs: Inputs, emitted: Map<string, Emitted> | undefined) {
     this.inputs = inputs;
     this.full = emitted === undefined;
+    this.#ownsEmitted = this.full;
     this.emitted = emitted ?? new Map();
   }
 
@@ -55,6 +60,7 @@ export class BatchDraft implements BatchContent {
   }
 
   addRemoved(id: string): void {
+    this.#remember(id);
     if (this.emitted.delete(id)) this.removed.push(id);
   }
 
@@ -97,9 +103,32 @@ export class BatchDraft implements BatchContent {
     }
   }
 
+  /** Lists those of the workloads as urgent that this batch concerns. Call it last. */
+  markUrgent(workloads: readonly string[]): void {
+    if (workloads.length === 0) return;
+    const unlisted = new Set(workloads);
+    for (const listed of [...this.set.values(), this.renewed, this.waiting])
+      for (const id of listed) unlisted.delete(id);
+    this.urgent = workloads.filter((id) => !unlisted.has(id));
+  }
+
+  /** Takes back the changes to the map that the draft was given. Returns the workloads that are due again. */
+  withdraw(): string[] {
+    for (const [id, last] of this.#replaced) {
+      if (last === undefined) this.emitted.delete(id);
+      else this.emitted.set(id, last);
+    }
+    return this.#replaced.map(([id]) => id);
+  }
+
+  #remember(id: string): void {
+    if (!this.#ownsEmitted) this.#replaced.push([id, this.emitted.get(id)]);
+  }
+
   /** Records a workload's state. Returns false if the log already has that state. */
   #record(id: string, next: Emitted): boolean {
     const last = this.emitted.get(id);
+    this.#remember(id);
     this.emitted.set(id, next);
     if (last === undefined || last.digest !== next.digest) return true;
     return last.refusal !== next.refusal || last.isWaiting !== next.isWaiting;

@@ -67,6 +67,8 @@ interface Position {
   emitted: Map<string, Emitted> | undefined;
   /** The workloads that the last batch has left waiting, or has refused as unreadable. */
   withheld: readonly string[];
+  /** `Heads.urgent` at this writer's last batch. */
+  urgent?: readonly string[];
   /** Monotonic time at which that message was last checked to be the end of the log. */
   seenMs: number;
 }
@@ -82,7 +84,8 @@ interface Position {
  * - It is emitting while it stores the content of a batch and then appends the batch. The first
  *   batch after loading has what differs from VERSIONS, and is a full one unless VERSIONS has reached
  *   the end of the log. Later ones are deltas unless a full one is requested.
- *   Renders that end during an append share the next batch.
+ *   Renders that end during an append share the next batch. If a quarantine is rendered while the
+ *   content of a batch without one is being stored, the quarantine's batch replaces that batch.
  * - It is idle when the log is up to date. It then checks now and again that no other instance has
  *   appended.
  *
@@ -217,7 +220,7 @@ export class LogWriter {
       const mayEmit = gate.reason === undefined && !isBelow(inputs, position.inputs);
       if (inputs !== undefined && mayEmit && this.#isDue(position)) {
         yield* this.#emit(position, inputs, this.#needsFull ? undefined : versions);
-        versioned.release();
+        if (position.emitted !== undefined) versioned.release();
       } else {
         yield* waitForSignal(SIGNAL, POLL_INTERVAL_MS);
         if (!this.#isDue(position)) yield* this.#checkLogEnd(position);
@@ -247,8 +250,10 @@ export class LogWriter {
 
   /** `versions` reflect the whole log. */
   *#emit(position: Position, inputs: Inputs, versions: VersionLog | undefined): Task<void> {
-    const { context, source, content, refused, moved } = this.#deps;
+    const { context, source, heads, content, refused, moved } = this.#deps;
     const beganMs = context.moment().monotonicMs;
+    const { urgent } = heads;
+    const wasFullNeeded = this.#needsFull;
     const batch = this.#assemble(position, inputs);
     if (versions !== undefined) batch.reduceTo(versions);
     const objects = content.unstored(source, [...batch.set.keys(), wideSetsOf(inputs)]);
@@ -257,12 +262,20 @@ export class LogWriter {
     if (position.emitted === batch.emitted && batch.isEmpty && sameInputs(inputs, position.inputs))
       return;
     const trace = joined && childTrace(joined.parent, context.moment().random);
-    yield* content.ensure(objects);
+    if (batch.full || urgent !== position.urgent) batch.markUrgent(urgent);
+    const isWanted = () =>
+      batch.urgent.length > 0 || heads.urgent === urgent || heads.urgent.length === 0;
+    if (!(yield* content.ensure(objects, { isWanted }))) {
+      this.#needsFull ||= wasFullNeeded;
+      this.enqueue(batch.withdraw(), batch.renewed);
+      return;
+    }
     for (const payload of encodeBatch(batch)) {
       position.sequence = yield* this.#append(position.sequence, payload, trace);
     }
     position.inputs = inputs;
     position.emitted = batch.emitted;
+    position.urgent = urgent;
     if (batch.renewed.length > 0) position.hasRenewed = true;
     position.seenMs = context.moment().monotonicMs;
     if (joined !== undefined && trace !== undefined) {

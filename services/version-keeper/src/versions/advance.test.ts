@@ -183,6 +183,18 @@ describe("advancesOf", () => {
     expect(result.strangers).toBe(2);
   });
 
+  it("puts the urgent workloads and their advances into the first record", () => {
+    const workloads = Array.from({ length: 12_000 }, (_, n) => `workload-with-a-long-name-${n}`);
+    const urgent = workloads.slice(-2);
+    const batch = { ...part(Object.fromEntries(workloads.map((id) => [id, A]))), urgent };
+    const log = logWith({});
+    const frame = { epoch: 1n, inputs: inputs(2), timeUnixMs: 1 };
+    const [first] = buildBatchRecords(frame, finish(advancesOf(whole(batch), log)));
+    const change = log.fold(first.record, { sequence: 2, timeUnixMs: 1 });
+    expect(change.urgent).toEqual(urgent);
+    expect(change.advances.slice(0, 2).map(({ workload }) => workload)).toEqual(urgent);
+  });
+
   it("repeats no advance when a partly stored batch is processed again", () => {
     const workloads = Array.from({ length: 12_000 }, (_, n) => `workload-with-a-long-name-${n}`);
     const set = Object.fromEntries(workloads.map((workload) => [workload, A]));

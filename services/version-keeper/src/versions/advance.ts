@@ -19,7 +19,10 @@ export function* advancesOf(batch: CompleteBatch, log: VersionLog): Task<Advance
     const digest = log.heads.get(workload)?.digest;
     if (digest && !named.set.has(workload)) named.set.set(workload, digest);
   }
-  const advances: Advance[] = [];
+  const urgent = batch.parts.flatMap((part) => part.urgent).filter(isValid);
+  const isUrgent = new Set(urgent);
+  const first: Advance[] = [];
+  const others: Advance[] = [];
   const accepted: string[] = [];
   let looked = 0;
   for (const [workload, digest] of named.set) {
@@ -27,11 +30,12 @@ export function* advancesOf(batch: CompleteBatch, log: VersionLog): Task<Advance
     if (looked % WORKLOADS_PER_STEP === 0) yield* yieldToMailbox();
     const advance = advanceOf(workload, log, digest, named.renewed.has(workload));
     if (advance !== undefined) {
-      advances.push(advance);
+      (isUrgent.has(workload) ? first : others).push(advance);
     } else if (isWithheld(workload) && !named.refused.has(workload)) {
       accepted.push(workload);
     }
   }
+  const advances = first.concat(others);
   const gone = batch.full ? yield* findUnlisted(log, named) : named.removed;
   const tombstones: { workload: string; version: number }[] = [];
   for (const workload of gone) {
@@ -49,7 +53,7 @@ export function* advancesOf(batch: CompleteBatch, log: VersionLog): Task<Advance
     .filter(([workload, reason]) => advanced.has(workload) || log.refused.get(workload) !== reason)
     .map(([workload, reason]) => ({ workload, reason }));
   const waiting = [...named.waiting].filter((workload) => !log.waiting.has(workload));
-  return { advances, tombstones, refused, waiting, accepted, strangers: named.strangers };
+  return { advances, tombstones, refused, waiting, accepted, urgent, strangers: named.strangers };
 }
 
 interface BatchEntries {

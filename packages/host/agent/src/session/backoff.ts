@@ -7,6 +7,11 @@ const FLOOR_MS = 250;
 /** A session that lasts this long resets the Hello backoff. */
 export const HEALTHY_MS = 60_000;
 
+/** Returns the delay before the next Hello of an agent that is asked to hurry. All gateways may ask at once. */
+export function hurriedDelayMs(sinceHelloMs: number): number {
+  return Math.ceil(Math.max(1, FLOOR_MS - sinceHelloMs));
+}
+
 /** Returns a random delay of up to 1 s before the first Hello, to avoid a thundering herd. */
 export function firstDelayMs(random: () => number): number {
   return Math.ceil(random() * BASE_MS);

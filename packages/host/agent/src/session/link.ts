@@ -7,7 +7,7 @@ import {
   DownSchema,
   type HelloAck,
 } from "@ringwall/wire";
-import { firstDelayMs, HEALTHY_MS, helloDelayMs } from "./backoff.ts";
+import { firstDelayMs, HEALTHY_MS, helloDelayMs, hurriedDelayMs } from "./backoff.ts";
 import { followClusterLease } from "./cluster-grants.ts";
 import {
   type AgentEffect,
@@ -66,6 +66,8 @@ export class Link {
   #attempt = 0;
   /** Hellos sent since the last session was opened. */
   #unanswered = 0;
+  /** Monotonic time of the last Hello. */
+  #helloMs = Number.NEGATIVE_INFINITY;
   #lastSession = 0n;
   #contactMs = Number.NEGATIVE_INFINITY;
   #pulseIntervalMs = HEARTBEAT_MS;
@@ -187,6 +189,7 @@ export class Link {
     });
     this.#out.push({ kind: "publish", subject: this.#env.subjects.hello, payload });
     this.setTimer(TIMERS.hello, helloDelayMs(this.#attempt, this.#moment.random));
+    this.#helloMs = this.#moment.monotonicMs;
     this.#attempt += 1;
     this.#unanswered += 1;
     // Gateways do not answer a revoked key, so the agent cannot tell which cause applies.
@@ -247,9 +250,16 @@ export class Link {
     this.#out.push(...this.#identity.receive(down, phase, this.#moment));
     if (down.body.case === "identityProbe" || down.body.case === "helloRefused") return;
     if (down.body.case === "helloAck") this.#onHelloAck(down, down.body.value);
+    else if (down.body.case === "directive" && down.body.value.kind === DirectiveKind.HURRY)
+      this.#hurry();
     else if (phase.kind === "open" && down.session === phase.session) {
       this.#onSessionMessage(phase, down, trace);
     } else this.count("agent_other_session_downs_total");
+  }
+
+  #hurry(): void {
+    if (this.#phase.kind === "dialling" && !this.#identity.isRefused)
+      this.setTimer(TIMERS.hello, hurriedDelayMs(this.#moment.monotonicMs - this.#helloMs));
   }
 
   /** Leaves the current session and discards its queued pushes. */

@@ -17,3 +17,14 @@ it.each([
     expect(effects).toContainEqual({ kind: "timer", id: TIMERS.hello, delayMs });
   },
 );
+
+it("an agent that is asked to hurry sends its next Hello early, unless it has a session", () => {
+  const bench = started();
+  const hurry = { session: 0n, body: { case: "directive", value: { kind: DirectiveKind.HURRY } } };
+  bench.monotonicMs += 100;
+  expect(bench.down(hurry)).toEqual([{ kind: "timer", id: TIMERS.hello, delayMs: 150 }]);
+  bench.monotonicMs += 5000;
+  expect(bench.down(hurry)).toEqual([{ kind: "timer", id: TIMERS.hello, delayMs: 1 }]);
+  bench.open();
+  expect(bench.down(hurry)).toEqual([]);
+});

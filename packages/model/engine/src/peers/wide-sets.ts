@@ -210,6 +210,6 @@ export const mayNameWideSets: (list: RuleList) => boolean = memoize(
   ({ rules }: RuleList) => !rules.some((rule) => rule.isQuarantine && allows(rule)),
 );
 
-function allows({ ordering }: CompiledRule): boolean {
+export function allows({ ordering }: CompiledRule): boolean {
   return ordering === undefined || ordering.action === RuleAction.ALLOW;
 }

@@ -22,6 +22,8 @@ export interface BatchContent {
   readonly renewed?: readonly string[];
   /** `RenderBatch.waiting`. Default: none. */
   readonly waiting?: readonly string[];
+  /** `RenderBatch.urgent`. Default: none. */
+  readonly urgent?: readonly string[];
 }
 
 /** Bytes reserved in each part for inputs, flags and part numbers. */
@@ -50,6 +52,10 @@ export function encodeBatch(batch: BatchContent): Uint8Array[] {
     bytes += wanted;
     return isFull;
   };
+  for (const workload of batch.urgent ?? []) {
+    reserve(workload.length + STRING_OVERHEAD_BYTES);
+    part.urgent.push(workload);
+  }
   for (const hex of [...set.keys()].sort()) {
     const digest = fromHex(hex);
     let assignment: BodyAssignment | undefined;

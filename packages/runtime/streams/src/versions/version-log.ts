@@ -27,6 +27,8 @@ export interface VersionChange {
   readonly touched: readonly string[];
   /** Removed workloads whose tombstones were dropped. */
   readonly forgotten: readonly string[];
+  /** `VersionBatch.urgent`. */
+  readonly urgent?: readonly string[];
   /** True if a new epoch starts, which affects every workload. */
   readonly all: boolean;
 }
@@ -219,7 +221,9 @@ export class VersionLog {
     this.#lastSequence = sequence;
     const named = [...batch.tombstones, ...batch.refused].map(({ workload }) => workload);
     const touched = [...named, ...batch.accepted, ...batch.waiting];
-    return { advances, late, touched, forgotten: this.#table.prune(timeUnixMs), all: false };
+    const forgotten = this.#table.prune(timeUnixMs);
+    const change = { advances, late, touched, forgotten, all: false };
+    return batch.urgent.length > 0 ? { ...change, urgent: batch.urgent } : change;
   }
 
   #applyEpoch(begin: EpochBegin, position: RecordPosition): VersionChange | undefined {

@@ -50,6 +50,8 @@ export interface Advances {
   readonly waiting: readonly string[];
   /** Workloads that are no longer refused or waiting, and keep their version. */
   readonly accepted: readonly string[];
+  /** `VersionBatch.urgent`. Default: none. */
+  readonly urgent?: readonly string[];
   /** Number of entries in the batch whose ids or digests are malformed. */
   readonly strangers: number;
 }
@@ -88,6 +90,7 @@ export function buildBatchRecords(
     bytes = ENTRY_BYTES + textBytes;
     return next;
   };
+  for (const workload of said.urgent ?? []) draft(workload.length).urgent.push(workload);
   for (const { workload, fromDigest, toDigest, fromVersion, toVersion } of said.advances) {
     const batch = draft(workload.length);
     const leading = steps.get(toDigest) ?? new Map<string, VersionStep>();

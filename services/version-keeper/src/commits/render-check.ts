@@ -22,6 +22,16 @@ const NAMED_WORKLOADS = 5;
 /** Share of the fleet that may have changed before it is rendered again for a commit that passes. */
 const TOLERATED_CHANGE = 0.01;
 
+/** A quarantine does not wait for the first render of a larger fleet, which could only warn. */
+const QUICK_RENDER_WORKLOADS = 5_000;
+
+const UNCHECKED: Finding = {
+  path: "",
+  rule: "limit",
+  message: "policy sizes were not checked, because that would have delayed the quarantine",
+  warning: true,
+};
+
 /**
  * Renders a proposed tree for the fleet and reports policies that would exceed a limit. Only a commit
  * that causes or increases an excess is refused, so an oversized tree can be repaired step by step.
@@ -79,6 +89,8 @@ export class RenderCheck {
     isQuarantine: boolean,
   ): Task<readonly Finding[]> {
     const recent = yield* this.#fleet.workloads(TOLERATED_CHANGE);
+    const isSlow = this.#engine === undefined && recent.length > QUICK_RENDER_WORKLOADS;
+    if (isQuarantine && isSlow) return [UNCHECKED];
     if ((yield* this.#render(after, recent)).size === 0) return [];
     const records = yield* this.#fleet.workloads();
     const previous = yield* this.#render(yield* this.#fleet.merge(current), records);

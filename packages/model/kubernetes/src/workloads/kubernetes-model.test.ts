@@ -314,6 +314,17 @@ describe("replicas", () => {
     expect(second?.services).toBe(first?.services);
   });
 
+  it("share their labels and ports, and keep no annotation that Ringwall does not read", () => {
+    const weight = { "endpoint.aether.io/weight": "5" };
+    const model = new KubernetesModel();
+    for (const name of ["web-1", "web-2"])
+      model.put(pod({ name, annotations: { ...weight, "example.com/sandbox": name } }));
+    const [first, second] = model.pods();
+    expect(first?.annotations).toEqual(weight);
+    expect(second?.labels).toBe(first?.labels);
+    expect(second?.ports).toBe(first?.ports);
+  });
+
   it.each<PodInit>([
     { spec: { nodeName: "other" }, status: { podIP: "10.1.0.5" } },
     { spec: { hostNetwork: true } },

@@ -55,7 +55,8 @@ export class KubernetesModel {
   readonly #services = new Map<string, Service>();
   /** The services as they were before their selectors changed, by UID. */
   readonly #formerServices = new Map<string, Service>();
-  readonly #podsByWorkload = new Map<string, Set<string>>();
+  /** Nearly every workload has one pod, for which a set would take three times the memory. */
+  readonly #podsByWorkload = new Map<string, readonly Pod[]>();
   readonly #podsByNamespace = new Map<string, Set<string>>();
   readonly #podsByNode = new Map<string, Set<string>>();
   readonly #deletedNodes = new Set<string>();
@@ -255,7 +256,7 @@ export class KubernetesModel {
     const id = podWorkloadId(pod.namespace, pod.name);
     const owner = this.#newest(id);
     this.#pods.set(pod.uid, pod);
-    link(this.#podsByWorkload, id, pod.uid);
+    this.#podsByWorkload.set(id, this.#otherPodsOf(id, pod.uid).concat(pod));
     if (pod.node !== "") link(this.#podsByNode, nodeWorkloadId(pod.node), pod.uid);
     link(this.#podsByNamespace, pod.namespace, pod.uid);
     this.#podsChanged(id, owner);
@@ -306,7 +307,9 @@ export class KubernetesModel {
     const id = podWorkloadId(pod.namespace, pod.name);
     const owner = this.#newest(id);
     this.#pods.delete(uid);
-    unlink(this.#podsByWorkload, id, uid);
+    const others = this.#otherPodsOf(id, uid);
+    if (others.length > 0) this.#podsByWorkload.set(id, others);
+    else this.#podsByWorkload.delete(id);
     unlink(this.#podsByNode, nodeWorkloadId(pod.node), uid);
     unlink(this.#podsByNamespace, pod.namespace, uid);
     this.#problems.delete(nameOf(pod));
@@ -355,13 +358,12 @@ export class KubernetesModel {
     return first && pods.find((pod) => nameOf(pod) === nameOf(first));
   }
 
-  #podsOf(id: string): Pod[] {
-    const pods: Pod[] = [];
-    for (const uid of this.#podsByWorkload.get(id) ?? []) {
-      const pod = this.#pods.get(uid);
-      if (pod !== undefined) pods.push(pod);
-    }
-    return pods;
+  #podsOf(id: string): readonly Pod[] {
+    return this.#podsByWorkload.get(id) ?? [];
+  }
+
+  #otherPodsOf(id: string, uid: string): Pod[] {
+    return this.#podsOf(id).filter((pod) => pod.uid !== uid);
   }
 
   #problem(object: string, code: KubernetesProblem["code"], message: string): void {

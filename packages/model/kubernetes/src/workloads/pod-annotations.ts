@@ -1,5 +1,4 @@
 import {
-  METADATA_PREFIX,
   PORT_ANNOTATION,
   PORTS_ANNOTATION,
   PROTOCOL_ANNOTATION,
@@ -8,21 +7,13 @@ import {
 import type { Pod } from "./pod.ts";
 import type { Service, ServicePort } from "./service.ts";
 
-/** Prefixes of the annotations that configure endpoints and routes. */
-const PREFIXES = [
-  "endpoint.aether.io/",
-  "endpoint.ringwall.io/",
-  METADATA_PREFIX,
-  "config.aether.io/",
-];
-
 /**
  * Returns a pod's endpoint annotations. If they specify no port or protocol, the ports of the
  * services that select the pod are added as annotations, so that one parser handles ports wherever
  * they were declared.
  */
 export function podAnnotations(pod: Pod, services: readonly Service[]): Record<string, string> {
-  const own = ownAnnotations(pod);
+  const own = pod.annotations;
   return declaresPorts(pod) ? own : { ...own, ...portAnnotations(targetPorts(pod, services)) };
 }
 
@@ -31,7 +22,7 @@ export function podAnnotations(pod: Pod, services: readonly Service[]): Record<s
  * port number, so a number that is served over both TCP and UDP needs a second row.
  */
 export function serviceRows(pod: Pod, service: Service): Record<string, string>[] {
-  const own = ownAnnotations(pod);
+  const own = pod.annotations;
   if (declaresPorts(pod)) return [own];
   const ports = targetPorts(pod, [service]);
   // Without a port the row would get the default one, on which the pod may not listen.
@@ -51,15 +42,6 @@ export function withoutTraffic(row: Readonly<Record<string, string>>): Record<st
 /** Returns whether the pod has any `endpoint.aether.io/` annotation. */
 export function declaresEndpoint(pod: Pod): boolean {
   return Object.keys(pod.annotations).some((key) => key.startsWith("endpoint.aether.io/"));
-}
-
-/** Returns those of a pod's annotations that configure endpoints and routes. */
-export function ownAnnotations(pod: Pod): Record<string, string> {
-  return Object.fromEntries(
-    Object.entries(pod.annotations).filter(([key]) =>
-      PREFIXES.some((prefix) => key.startsWith(prefix)),
-    ),
-  );
 }
 
 function declaresPorts(pod: Pod): boolean {

@@ -1,7 +1,7 @@
 import { createHash } from "node:crypto";
 import { isLabelKey, isLabelValue, LABELS_PER_WORKLOAD_MAX } from "@ringwall/labels";
-import { HOST_NETWORK_LABEL, Interner, NAMESPACE_LABEL, OVERFLOW_LABEL } from "@ringwall/policy";
-import type { ContainerPort, Pod } from "./pod.ts";
+import { HOST_NETWORK_LABEL, NAMESPACE_LABEL, OVERFLOW_LABEL } from "@ringwall/policy";
+import type { ContainerPort, Pod, PodTemplate } from "./pod.ts";
 
 export { HOST_NETWORK_LABEL, NAMESPACE_LABEL, OVERFLOW_LABEL };
 
@@ -27,12 +27,8 @@ export interface PodLabels {
   readonly dropped: readonly string[];
 }
 
-/** A pod's problems, its report and the translation of policies all need its labels. */
-const computed = new WeakMap<Pod, PodLabels>();
-
-/** A list has the replicas of an application next to each other, so few templates need be kept. */
-const TEMPLATES_KEPT = 1_024;
-const byTemplate = new Interner<PodLabels>(TEMPLATES_KEPT);
+/** By a pod's own labels, which its replicas share. */
+const computed = new WeakMap<Labels, { readonly from: PodTemplate; readonly result: PodLabels }>();
 
 /** Returns 128 bits of the SHA-256 of a text, in hex. */
 export function digestOf(text: string): string {
@@ -73,12 +69,20 @@ export function portLabel({ name, protocol, port }: ContainerPort): string {
  * Pods share a result only if their namespace, service account, network, labels and ports are equal.
  */
 export function podLabels(pod: Pod): PodLabels {
-  const known = computed.get(pod);
-  if (known !== undefined) return known;
-  const template = [pod.namespace, pod.serviceAccount, pod.hostNetwork, pod.labels, pod.ports];
-  const labels = byTemplate.get(JSON.stringify(template), () => computeLabels(pod));
-  computed.set(pod, labels);
-  return labels;
+  const known = computed.get(pod.labels);
+  if (known !== undefined && hasSameSpec(known.from, pod)) return known.result;
+  const result = computeLabels(pod);
+  computed.set(pod.labels, { from: pod, result });
+  return result;
+}
+
+function hasSameSpec(a: PodTemplate, b: PodTemplate): boolean {
+  return (
+    a.namespace === b.namespace &&
+    a.serviceAccount === b.serviceAccount &&
+    a.hostNetwork === b.hostNetwork &&
+    a.ports === b.ports
+  );
 }
 
 /**

@@ -12,7 +12,6 @@ import { workloadReport } from "../report.ts";
 import type { Pod } from "./pod.ts";
 import {
   declaresEndpoint,
-  ownAnnotations,
   podAnnotations,
   serviceRows,
   targetOf,
@@ -39,7 +38,7 @@ const latestShared = new WeakMap<PodLabels, SharedReport>();
  * serves at its node's address but is not a peer, because allowing that address would allow everything
  * on the node. It is not a guest either: the node's own policy covers it.
  *
- * The reports of replicas share their lists and maps, so they must not be modified.
+ * A report shares its lists and maps with its pod and with replicas, so it must not be modified.
  */
 export function podReport(
   pod: Pod,
@@ -48,17 +47,18 @@ export function podReport(
 ): ReportWorkloadRequest {
   const isReady = pod.ready && !pod.deleting;
   const labels = podLabels(pod);
-  const state = JSON.stringify([pod.ready, pod.deleting, options.strict, ownAnnotations(pod)]);
+  const state = JSON.stringify([pod.ready, pod.deleting, options.strict, pod.annotations]);
   let shared = latestShared.get(labels);
   if (shared?.state !== state || !isSameList(shared.services, services)) {
     shared = { state, services, report: sharedReport(pod, services, isReady, options.strict) };
     latestShared.set(labels, shared);
   }
+  const ips = pod.ips as string[];
   return {
     ...shared.report,
     id: podWorkloadId(pod.namespace, pod.name),
-    addresses: pod.hostNetwork ? [] : [...pod.ips],
-    serviceAddresses: pod.hostNetwork ? [...pod.ips] : [],
+    addresses: pod.hostNetwork ? shared.report.addresses : ips,
+    serviceAddresses: pod.hostNetwork ? ips : shared.report.serviceAddresses,
     host: nodeWorkloadId(pod.node),
     instance: pod.node === "" ? "" : pod.runtimeUid,
     attributes: { namespace: pod.namespace, node: pod.node, pod: pod.name, uid: pod.uid },

@@ -1,5 +1,20 @@
+import { METADATA_PREFIX } from "@ringwall/endpointmeta";
+import { Interner } from "@ringwall/policy";
 import { asArray, asObject, asString, type Json, stringMap } from "./json.ts";
 import { type Meta, readMeta } from "./meta.ts";
+
+/** Prefixes of the annotations that configure endpoints and routes. */
+const ANNOTATION_PREFIXES = [
+  "endpoint.aether.io/",
+  "endpoint.ringwall.io/",
+  METADATA_PREFIX,
+  "config.aether.io/",
+];
+
+/** A list has the replicas of an application next to each other, so few templates need be kept. */
+const TEMPLATES_KEPT = 1_024;
+const templates = new Interner<PodTemplate>(TEMPLATES_KEPT);
+const nodeNames = new Interner<string>();
 
 /** A container's port. */
 export interface ContainerPort {
@@ -9,16 +24,23 @@ export interface ContainerPort {
   readonly port: number;
 }
 
-/** The fields of a pod that Ringwall uses. */
-export interface Pod extends Meta {
-  readonly kind: "pod";
+/** The fields that replicas have in common. */
+export interface PodTemplate {
+  readonly namespace: string;
+  readonly serviceAccount: string;
+  readonly hostNetwork: boolean;
   readonly labels: Readonly<Record<string, string>>;
+  /** Only those that configure endpoints and routes. */
   readonly annotations: Readonly<Record<string, string>>;
+  readonly ports: readonly ContainerPort[];
+}
+
+/** The fields of a pod that Ringwall uses. */
+export interface Pod extends Meta, PodTemplate {
+  readonly kind: "pod";
   readonly node: string;
   /** The UID that the container runtime knows; empty if unknown. */
   readonly runtimeUid: string;
-  readonly serviceAccount: string;
-  readonly hostNetwork: boolean;
   /** Unix milliseconds; 0 if unknown. */
   readonly createdUnixMs: number;
   /** True once its deletion has been requested. */
@@ -28,7 +50,6 @@ export interface Pod extends Meta {
   readonly ready: boolean;
   /** All IPv4 and IPv6 addresses in its status. */
   readonly ips: readonly string[];
-  readonly ports: readonly ContainerPort[];
 }
 
 /** Parses a pod, or returns undefined if it has no name. */
@@ -39,7 +60,7 @@ export function readPod(value: Json): Pod | undefined {
   const spec = asObject(value.spec);
   const status = asObject(value.status);
   const phase = asString(status.phase);
-  return {
+  return shareWithReplicas({
     // A spread here would make V8 add every later field one by one.
     namespace: meta.namespace,
     name: meta.name,
@@ -47,7 +68,7 @@ export function readPod(value: Json): Pod | undefined {
     resourceVersion: meta.resourceVersion,
     kind: "pod",
     labels: stringMap(metadata.labels),
-    annotations: stringMap(metadata.annotations),
+    annotations: ownAnnotations(metadata),
     node: asString(spec.nodeName),
     runtimeUid: runtimeUid(metadata),
     serviceAccount: asString(spec.serviceAccountName) || asString(spec.serviceAccount) || "default",
@@ -59,7 +80,27 @@ export function readPod(value: Json): Pod | undefined {
     // The copies drop the spare capacity of arrays that have grown.
     ips: podIps(status).slice(),
     ports: containerPorts(spec).slice(),
-  };
+  });
+}
+
+/** Replaces the parts of a newly parsed pod with the equal ones of earlier pods, and returns it. */
+export function shareWithReplicas(pod: Pod): Pod {
+  const { namespace, serviceAccount, hostNetwork, labels, annotations, ports, node, uid } = pod;
+  const own = { namespace, serviceAccount, hostNetwork, labels, annotations, ports };
+  const template = templates.get(JSON.stringify(own), () => own);
+  return Object.assign(pod, template, {
+    node: nodeNames.get(node, () => node),
+    // Equal strings that were parsed separately take memory twice.
+    runtimeUid: pod.runtimeUid === uid ? uid : pod.runtimeUid,
+  });
+}
+
+function ownAnnotations(metadata: Json): Record<string, string> {
+  return Object.fromEntries(
+    Object.entries(stringMap(metadata.annotations)).filter(([key]) =>
+      ANNOTATION_PREFIXES.some((prefix) => key.startsWith(prefix)),
+    ),
+  );
 }
 
 /** True if `value` is the pod with this UID, and that pod is scheduled and has not finished. */

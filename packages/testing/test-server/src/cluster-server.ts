@@ -90,6 +90,10 @@ export class ClusterServer {
   isUnresponsive = false;
   /** Number of pod and service lists, not counting continuation pages or `limit=1` resource version probes. */
   lists = 0;
+  /** Like `lists`, for pods only. */
+  podLists = 0;
+  /** If false, no watch gets a bookmark, which Kubernetes does not guarantee. */
+  sendsBookmarks = true;
   /** The Event objects that clients have written, by name. */
   readonly warnings = new Map<string, Record<string, unknown>>();
   /** Number of writes that were refused because `forbidden` has "Event". */
@@ -154,8 +158,7 @@ export class ClusterServer {
       const pod = this.#pod(namespace, name);
       send(response, pod ? 200 : 404, pod ?? { kind: "Status", code: 404, reason: "NotFound" });
     } else if (searchParams.get("watch") === "true") {
-      const from = Number(searchParams.get("resourceVersion"));
-      this.#watch(filterOf(kind, searchParams), from, response);
+      this.#watch(kind, searchParams, response);
     } else {
       this.#list(kind, searchParams, response);
     }
@@ -240,11 +243,12 @@ export class ClusterServer {
   backup(): () => void {
     const objects = new Map(this.#objects);
     const version = this.#version;
+    const { length } = this.#events;
     return () => {
       this.#objects.clear();
       for (const [key, object] of objects) this.#objects.set(key, object);
       this.#version = version;
-      this.#events.splice(0);
+      this.#events.splice(length);
       this.closeWatches();
     };
   }
@@ -309,7 +313,10 @@ export class ClusterServer {
     }
   }
 
-  #watch(filter: Filter, from: number, response: ServerResponse): void {
+  /** A watch with a timeout does not wait for it: it gets its history, a last bookmark, and ends. */
+  #watch(kind: string, query: URLSearchParams, response: ServerResponse): void {
+    const filter = filterOf(kind, query);
+    const from = Number(query.get("resourceVersion"));
     response.writeHead(200, { "content-type": "application/json" });
     if (from < this.#oldest) {
       const object = { kind: "Status", code: 410, reason: "Expired" };
@@ -319,6 +326,12 @@ export class ClusterServer {
     response.flushHeaders();
     for (const event of this.#events) {
       if (event.version > from) sendEvent(response, filter, event);
+    }
+    if (query.has("timeoutSeconds")) {
+      const object = { kind, metadata: { resourceVersion: String(this.#version) } };
+      const hasBookmark = this.sendsBookmarks && this.#version > from;
+      response.end(hasBookmark ? `${JSON.stringify({ type: "BOOKMARK", object })}\n` : "");
+      return;
     }
     this.#watchers.set(response, { filter, from });
     response.on("close", () => this.#watchers.delete(response));
@@ -336,14 +349,17 @@ export class ClusterServer {
       return;
     }
     const end = start + Number(query.get("limit") ?? all.length);
-    this.lists +=
-      (kind === "Pod" || kind === "Service") && start === 0 && query.get("limit") !== "1" ? 1 : 0;
+    if (start === 0 && query.get("limit") !== "1") {
+      if (kind === "Pod" || kind === "Service") this.lists += 1;
+      if (kind === "Pod") this.podLists += 1;
+    }
     const items = all.slice(start, end).map(({ kind: _, ...item }) => item);
     const next = end < all.length ? randomUUID() : undefined;
     if (next !== undefined) this.#continuations.set(next, { all, version, start: end });
     const [oldest = ""] = this.#continuations.keys();
     if (this.#continuations.size > MAX_CONTINUATIONS) this.#continuations.delete(oldest);
-    const metadata = { resourceVersion: String(version), continue: next };
+    const remainingItemCount = next && !query.has("labelSelector") ? all.length - end : undefined;
+    const metadata = { resourceVersion: String(version), continue: next, remainingItemCount };
     send(response, 200, { kind: `${kind}List`, apiVersion: "v1", metadata, items });
   }
 }

@@ -90,6 +90,7 @@ async function measureStart(setup: Setup, name: string, root: string): Promise<v
   const { estate, cluster, bus, profileDirectory } = setup;
   const last = estate.pods - 1;
   cluster.server.put(estate.pod(last, { run: name }));
+  const listsBefore = cluster.server.podLists;
   const registrar = await startService(setup, "registrar", name, root);
   await using _running = { [Symbol.asyncDispose]: () => registrar.stop() };
   const pid = registrar.pid ?? 0;
@@ -111,8 +112,9 @@ async function measureStart(setup: Setup, name: string, root: string): Promise<v
   });
   const [ready, idle] = [readyMs, cpuMs(pid)].map((ms) => (ms / 1000).toFixed(1));
   const peakMiB = Math.round(statusKiB(pid, "VmHWM") / 1024);
+  const lists = cluster.server.podLists - listsBefore;
   process.stdout.write(
-    `${estate.pods} pods, ${name}: ${ready} s of CPU until ready, ${idle} s until idle, peak ${peakMiB} MiB\n`,
+    `${estate.pods} pods, ${name}: ${ready} s of CPU until ready, ${idle} s until idle, peak ${peakMiB} MiB, ${lists} lists of pods\n`,
   );
   if (profileDirectory === undefined) return;
   await mkdir(profileDirectory, { recursive: true });

@@ -16,7 +16,7 @@ export {
   nodeReport,
   readNode,
 } from "./workloads/node-report.ts";
-export { isLivePod, type Pod } from "./workloads/pod.ts";
+export { isLivePod, type Pod, readPod, shareWithReplicas } from "./workloads/pod.ts";
 export { NAMESPACE_LABEL, podIdentity, SERVICE_ACCOUNT_LABEL } from "./workloads/pod-labels.ts";
 export type { Service } from "./workloads/service.ts";
 export { nodeWorkloadId, podWorkloadId } from "./workloads/workload-id.ts";

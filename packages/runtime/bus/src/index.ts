@@ -14,7 +14,7 @@ export {
   type JournalFolder,
   type JournalFormat,
 } from "./journal/journal.ts";
-export { JOURNAL_OPTIONS, journalFolder } from "./journal/journal-folder.ts";
+export { JOURNAL_OPTIONS, journalFolder, stateDirectory } from "./journal/journal-folder.ts";
 export type { JournalFile } from "./journal/json-lines-file.ts";
 export type { WriteGate } from "./reserve/write-gate.ts";
 export { optionsHelp, type ServiceOptions, serviceOptions } from "./service/options.ts";

@@ -5,6 +5,7 @@ import {
   resolveAccess,
   type ServiceOptions,
   type ServiceReducer,
+  stateDirectory,
   type WriteGate,
 } from "@ringwall/bus";
 import type { RouteKind } from "@ringwall/kubernetes/routes";
@@ -44,6 +45,7 @@ export async function runAdapter(
       records: recordStore(bus, "REGISTRY", gate),
       owners: recordStore(bus, "OWNERS"),
       names: bus.names,
+      stateDirectory: stateDirectory({ options: options.own, keys: options.keys }),
       startupTaint: options.own.startupTaint,
       followedRoutes: followedKinds(options.own),
       servePreviews: (translate: EditTranslator) => answerEditRequests(bus, translate),

@@ -139,7 +139,7 @@ class KindFeed {
    * The request also tells a quiet cluster from a dead connection: it rejects for the latter.
    */
   async #wasRestored(version: string, signal: AbortSignal): Promise<boolean> {
-    return isOlder(await this.#cluster.version(this.#kind, signal), version);
+    return isOlder((await this.#cluster.summary(this.#kind, signal)).resourceVersion, version);
   }
 
   async #pause(signal: AbortSignal, maxMs = BACKOFF_MAX_MS): Promise<void> {

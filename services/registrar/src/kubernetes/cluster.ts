@@ -70,10 +70,24 @@ const PAGE = 500;
 const REQUEST_TIMEOUT_MS = 60_000;
 
 /** All objects of one kind. */
-interface ClusterList {
-  readonly items: readonly unknown[];
+export interface ClusterList<Item = unknown> {
+  readonly items: readonly Item[];
   /** The version from which to start a watch. */
   readonly resourceVersion: string;
+}
+
+/** The present state of a kind's list, without its objects. */
+interface ListSummary {
+  readonly resourceVersion: string;
+  /** The number of objects. Kubernetes may leave it out, or estimate it. */
+  readonly count: number | undefined;
+}
+
+interface WatchOptions {
+  /** When the server ends the watch. It tries to send a bookmark 2 s before that. */
+  readonly timeoutSeconds?: number;
+  /** Called when all changes up to a version have been delivered. */
+  readonly onBookmark?: (resourceVersion: string) => void;
 }
 
 /** A change of one object. */
@@ -102,14 +116,17 @@ type WatchEnd =
 
 /** Access to a Kubernetes cluster. */
 export interface Cluster {
-  /** Lists all objects of a kind. Rejects if the request fails. */
-  list(kind: Kind, signal: AbortSignal): Promise<ClusterList>;
+  /**
+   * Lists all objects of a kind. `read` replaces each one as its page arrives, so that the complete
+   * objects need not fit in memory together. Rejects if the request fails.
+   */
+  list(kind: Kind, signal: AbortSignal, read?: (object: unknown) => unknown): Promise<ClusterList>;
   /** Reads a pod's latest state, or undefined if it does not exist. Rejects if the request fails. */
   pod(namespace: string, name: string, signal: AbortSignal): Promise<unknown>;
   /** Applies a JSON Patch (RFC 6902) to a Node. Rejects if the request fails. */
   patchNode(name: string, patch: readonly object[], signal: AbortSignal): Promise<unknown>;
-  /** Returns the current resource version of a kind's list. Rejects if the request fails. */
-  version(kind: Kind, signal: AbortSignal): Promise<string>;
+  /** Reads only the first object of a kind's list. Rejects if the request fails. */
+  summary(kind: Kind, signal: AbortSignal): Promise<ListSummary>;
   /** Returns the API versions that serve a kind outside the core group. Rejects if discovery fails. */
   servedVersions(kind: Kind, signal: AbortSignal): Promise<string[]>;
   /** Creates an Event, or renews the one with that name. Rejects if the request fails. */
@@ -126,6 +143,7 @@ export interface Cluster {
     resourceVersion: string,
     signal: AbortSignal,
     onEvent: (event: ClusterEvent) => void,
+    options?: WatchOptions,
   ): Promise<WatchEnd>;
 }
 
@@ -208,8 +226,12 @@ export async function createClusterClient(
       withDeadline(requestTimeoutMs, signal, (deadline) =>
         api.patchNode({ name, body }, optionsFor(deadline)),
       ),
-    version: async (kind, signal) =>
-      (await pageOf(kind, { limit: 1 }, signal)).metadata?.resourceVersion ?? "",
+    async summary(kind, signal) {
+      const { items, metadata } = await pageOf(kind, { limit: 1 }, signal);
+      const remaining = metadata?._continue ? metadata.remainingItemCount : 0;
+      const count = remaining === undefined ? undefined : items.length + remaining;
+      return { resourceVersion: metadata?.resourceVersion ?? "", count };
+    },
     // Every authenticated user may read these paths, through the ClusterRole system:discovery.
     servedVersions: (kind, signal) =>
       withDeadline(requestTimeoutMs, signal, async (deadline) => {
@@ -241,7 +263,7 @@ export async function createClusterClient(
           await api.patchNamespacedEvent({ namespace, name: wanted.name, body }, options);
         }
       }),
-    async list(kind, signal) {
+    async list(kind, signal, read = (object) => object) {
       const items: unknown[] = [];
       let next: string | undefined;
       for (;;) {
@@ -249,20 +271,20 @@ export async function createClusterClient(
           ? firstPageOf(kind, signal)
           : pageOf(kind, { limit: PAGE, _continue: next }, signal));
         // The items of a list have no `kind`.
-        for (const item of page.items) items.push(Object.assign({ kind }, item));
+        for (const item of page.items) items.push(read(Object.assign({ kind }, item)));
         next = page.metadata?._continue;
         if (next === undefined || next === "") {
           return { items, resourceVersion: page.metadata?.resourceVersion ?? "" };
         }
       }
     },
-    watch: (kind, resourceVersion, signal, onEvent) =>
+    watch: (kind, resourceVersion, signal, onEvent, { timeoutSeconds, onBookmark } = {}) =>
       watchOnce(
         (callback, done) => {
           const query = { resourceVersion, allowWatchBookmarks: true, ...FILTERS[kind] };
-          return watch.watch(pathOf(kind), query, callback, done);
+          return watch.watch(pathOf(kind), { ...query, timeoutSeconds }, callback, done);
         },
-        { kind, resourceVersion, signal, onEvent },
+        { kind, resourceVersion, signal, onEvent, onBookmark },
       ),
   };
 }
@@ -287,7 +309,11 @@ function eventOf(
 
 interface Page {
   readonly items: readonly unknown[];
-  readonly metadata?: { readonly resourceVersion?: string; readonly _continue?: string };
+  readonly metadata?: {
+    readonly resourceVersion?: string;
+    readonly _continue?: string;
+    readonly remainingItemCount?: number;
+  };
 }
 
 interface PageRequest {
@@ -322,6 +348,7 @@ interface WatchCall {
   readonly resourceVersion: string;
   readonly signal: AbortSignal;
   readonly onEvent: (event: ClusterEvent) => void;
+  readonly onBookmark: WatchOptions["onBookmark"];
 }
 
 type Begin = (
@@ -343,6 +370,8 @@ function watchOnce(begin: Begin, { kind, signal, onEvent, ...call }: WatchCall):
       resourceVersion = versionOf(object) ?? resourceVersion;
       if (phase === "ADDED" || phase === "MODIFIED" || phase === "DELETED") {
         onEvent({ type: phase, object: Object.assign({ kind }, object) });
+      } else if (phase === "BOOKMARK") {
+        call.onBookmark?.(resourceVersion);
       }
     };
     const end = (error: unknown) => {

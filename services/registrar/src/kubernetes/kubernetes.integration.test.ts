@@ -1,3 +1,6 @@
+import { mkdtempDisposableSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { KubeConfig } from "@kubernetes/client-node";
 import { type Api, api, recordStore } from "@ringwall/bus";
 import { kubernetesReports } from "@ringwall/kubernetes";
@@ -11,7 +14,7 @@ import {
   registrarClient,
   startRegistrar,
 } from "../testing/registrar-client.ts";
-import { type Cluster, createClusterClient } from "./cluster.ts";
+import { type Cluster, type ClusterEvent, createClusterClient } from "./cluster.ts";
 import { runKubernetes } from "./kubernetes.ts";
 
 let nats: NatsServer;
@@ -24,6 +27,7 @@ let cluster: ClusterServer;
 let kubeconfig: string;
 let service: RunningRegistrar;
 let adapters: { stop: AbortController; running: Promise<void> }[];
+let stateDirectory: string | undefined;
 let lines: string[];
 let reasons: unknown[];
 let onFollowing: (isFollowing: boolean) => void;
@@ -32,6 +36,7 @@ beforeEach(async () => {
   kubeconfig = JSON.stringify(await cluster.start());
   service = await startRegistrar(nats, freshPrefix());
   adapters = [];
+  stateDirectory = undefined;
   lines = [];
   reasons = [];
   onFollowing = () => undefined;
@@ -56,6 +61,8 @@ async function startAdapter(
     owners: recordStore(service.bus, "OWNERS"),
     names: service.bus.names,
     registry: service.registry,
+    stateDirectory,
+    cacheFromPods: 2,
     isActive,
     onFollowing: (isFollowing: boolean) => onFollowing(isFollowing),
     startupTaint: "starting",
@@ -252,11 +259,14 @@ describe("the Kubernetes adapter", () => {
   it("applies a long list in slices, and removes nothing while it lists again", async () => {
     const count = 600;
     for (let index = 0; index < count; index += 1) cluster.put(pod(`p-${index}`));
-    /** The pods that were read in the current turn of the event loop, and the most in any turn. */
+    /** The pods that were first read in the current turn of the event loop, and the most in any turn. */
     const read = { now: new Set<unknown>(), most: 0 };
+    const seen = new Set<unknown>();
     const counted = (item: unknown) =>
       new Proxy(Object(item), {
         get(target, key) {
+          if (seen.has(item)) return Reflect.get(target, key);
+          seen.add(item);
           if (read.now.size === 0) setImmediate(() => read.now.clear());
           read.most = Math.max(read.most, read.now.add(item).size);
           return Reflect.get(target, key);
@@ -264,8 +274,8 @@ describe("the Kubernetes adapter", () => {
       });
     const registrar = await startAdapter(undefined, (client) => ({
       ...client,
-      list: async (kind, signal) => {
-        const list = await client.list(kind, signal);
+      list: async (kind, ...rest) => {
+        const list = await client.list(kind, ...rest);
         return kind === "Pod" ? { ...list, items: list.items.map(counted) } : list;
       },
     }));
@@ -360,6 +370,113 @@ describe("the Kubernetes adapter", () => {
     active = true;
     await settled(["shop_a"]);
     expect(cluster.lists).toBe(2);
+  });
+});
+
+describe("a restart with cached pods", () => {
+  const [a, b, c] = ["a", "b", "c"].map((name, at) => pod(name, { ips: [`10.0.1.${at}`] })) as [
+    object,
+    object,
+    object,
+  ];
+
+  beforeEach(async () => {
+    const directory = mkdtempDisposableSync(join(tmpdir(), "ringwall-pods-"));
+    stateDirectory = directory.path;
+    cluster.forbidden.clear();
+    cluster.put({ kind: "Namespace", metadata: { name: "shop" } });
+    for (const each of [a, b, c]) cluster.put(each);
+    await startAdapter();
+    await settled(["shop_a", "shop_b", "shop_c"]);
+    await stopAdapters();
+    return () => directory.remove();
+  });
+
+  /** Starts an adapter, and returns its writes as of the moment at which it says that it follows the cluster. */
+  async function writesUntilFollowing(wrap?: (client: Cluster) => Cluster): Promise<string[]> {
+    const following = Promise.withResolvers<void>();
+    onFollowing = (isFollowing) => isFollowing && following.resolve();
+    const calls = vi.spyOn(await startAdapter(undefined, wrap), "call");
+    await following.promise;
+    return calls.mock.calls
+      .filter(([name]) => name === "workload.report" || name === "workload.deregister")
+      .flatMap(([name, request]) => {
+        const { id, more = [] } = request as { id: string; more?: { id: string }[] };
+        return [{ id }, ...more].map((each) => `${name} ${each.id}`);
+      })
+      .sort();
+  }
+
+  it("writes only what has changed, lists no pods, and keeps watching", async () => {
+    cluster.delete(a);
+    cluster.put(pod("b", { ips: ["10.0.1.1"], labels: { app: "db" } }));
+    cluster.put(pod("d"));
+    expect(await writesUntilFollowing()).toEqual([
+      "workload.deregister shop_a",
+      "workload.report shop_b",
+      "workload.report shop_d",
+    ]);
+    cluster.delete(b);
+    await settled(["shop_c", "shop_d"]);
+    expect(cluster.podLists).toBe(1);
+  });
+
+  it("writes no old state after another instance was active, however slow the replay is", async () => {
+    const own = stateDirectory;
+    stateDirectory = undefined;
+    await startAdapter();
+    cluster.delete(a);
+    cluster.put(pod("passing", { ips: ["10.0.1.0"] }));
+    await settled(["shop_b", "shop_c", "shop_passing"]);
+    cluster.delete(pod("passing"));
+    cluster.put(pod("heir", { ips: ["10.0.1.0"] }));
+    await settled(["shop_b", "shop_c", "shop_heir"]);
+    await stopAdapters();
+    stateDirectory = own;
+    // Each watch of the replay delivers one change, after a round trip to the registrar.
+    const writes = await writesUntilFollowing((client) => ({
+      ...client,
+      async watch(kind, from, signal, onEvent, options) {
+        if (options === undefined) return client.watch(kind, from, signal, onEvent);
+        const events: ClusterEvent[] = [];
+        await client.watch(kind, from, signal, (each) => events.push(each), { timeoutSeconds: 3 });
+        await ids();
+        const [first] = events;
+        if (first === undefined) return client.watch(kind, from, signal, onEvent, options);
+        onEvent(first);
+        return { kind: "closed", resourceVersion: Object(first.object).metadata.resourceVersion };
+      },
+    }));
+    expect({ writes, lists: cluster.podLists }).toEqual({ writes: [], lists: 2 });
+  });
+
+  it("repairs a registry that has lost a pod", async () => {
+    await registrarClient(service).deregister("shop_b");
+    expect(await writesUntilFollowing()).toEqual(["workload.report shop_b"]);
+    expect(cluster.podLists).toBe(1);
+  });
+
+  it("writes nothing after a 410, and does not claim to follow, until the list is complete", async () => {
+    cluster.delete(a);
+    cluster.compact();
+    const listed = Promise.withResolvers<void>();
+    const samples: boolean[] = [];
+    onFollowing = (isFollowing) => samples.push(isFollowing);
+    const adapterApi = await startAdapter(undefined, (client) => ({
+      ...client,
+      async list(kind, ...rest) {
+        if (kind === "Pod") await listed.promise;
+        return client.list(kind, ...rest);
+      },
+    }));
+    const calls = vi.spyOn(adapterApi, "call");
+    await eventually("the expiry", () => reasons.includes("its version has expired"));
+    await eventually("three samples", () => samples.length >= 3);
+    const called = calls.mock.calls.map(([name]) => name);
+    listed.resolve();
+    expect(samples).not.toContain(true);
+    expect(called.filter((name) => name !== "workload.list")).toEqual([]);
+    await settled(["shop_b", "shop_c"]);
   });
 });
 

@@ -1,12 +1,13 @@
 import { setImmediate } from "node:timers/promises";
-import { asObject, KubernetesModel } from "@ringwall/kubernetes";
+import { asObject, KubernetesModel, type Pod } from "@ringwall/kubernetes";
 import type { ReportWorkloadRequest } from "@ringwall/wire";
-import { type ClusterEvent, KINDS, type Kind } from "./cluster.ts";
+import { type Cluster, type ClusterEvent, KINDS, type Kind } from "./cluster.ts";
 import { followCluster } from "./cluster-feed.ts";
 import { ClusterIdentity } from "./cluster-identity.ts";
 import { MissingPods, type MissingPodsDeps } from "./missing-pods.ts";
 import { NodeSync } from "./node-sync.ts";
 import { pause } from "./pause.ts";
+import { PodLister, type PodListerDeps } from "./pod-lister.ts";
 import { PolicySync, type PolicySyncDeps } from "./policy-sync.ts";
 import { type QuarantineEventDeps, QuarantineEvents } from "./quarantine-events.ts";
 import {
@@ -38,6 +39,7 @@ const OBJECTS_PER_SLICE = 250;
 interface KubernetesAdapterDeps
   extends PolicySyncDeps,
     MissingPodsDeps,
+    PodListerDeps,
     StartupTaintDeps,
     QuarantineEventDeps,
     LocalRegistryDeps {
@@ -103,6 +105,7 @@ class KubernetesSync {
   readonly #writer: PolicySync;
   readonly #quarantines: QuarantineEvents;
   readonly #slices: SliceFeed;
+  readonly #pods: PodLister;
   readonly #unlisted = new Set<Kind>(KINDS);
   readonly #unwatched = new Set<Kind>(KINDS);
   readonly #registry: RegistryWriter;
@@ -122,6 +125,9 @@ class KubernetesSync {
     this.#signal = signal;
     this.#quarantines = new QuarantineEvents(deps);
     this.#slices = new SliceFeed(this.#model, deps.log);
+    this.#pods = new PodLister(deps, () =>
+      this.#unlisted.has("Pod") ? undefined : this.#model.allPods(),
+    );
     this.#identity = new ClusterIdentity(deps.cluster);
     this.#unchanged = new UnchangedPods(deps.registry, (report) => this.#identity.stamp(report));
     const onWritten = ({ id, error, problems }: WriteResult): void => {
@@ -162,6 +168,7 @@ class KubernetesSync {
     await Promise.all([
       nodes.run(),
       this.#readPods(),
+      this.#pods.keepCache(this.#signal),
       this.#slices.run(this.#deps.cluster, () => this.#writer.wake(), this.#signal),
       this.#writer.read(),
       this.#quarantines.run(
@@ -179,8 +186,11 @@ class KubernetesSync {
   }
 
   async #readPods(): Promise<void> {
+    const { cluster } = this.#deps;
+    const list: Cluster["list"] = (kind, signal) =>
+      kind === "Pod" ? this.#pods.list(signal) : cluster.list(kind, signal);
     await followCluster(
-      this.#deps.cluster,
+      { ...cluster, list },
       {
         listed: (kind, items) => this.#inTurn(() => this.#listed(kind, items)),
         changed: (event) => this.#changed(event),
@@ -198,7 +208,7 @@ class KubernetesSync {
 
   /**
    * Handles a full list. Writes nothing until both kinds are listed, because pods are incomplete
-   * without their services.
+   * without their services. Pods come from `PodLister`, and are already parsed.
    */
   async #listed(kind: Kind, items: readonly unknown[]): Promise<void> {
     const wasComplete = this.#unlisted.size === 0;
@@ -207,7 +217,8 @@ class KubernetesSync {
     this.#unlisted.add(kind);
     this.#model.replace(kind === "Pod" ? "pod" : "service", []);
     for (const [index, item] of items.entries()) {
-      this.#model.put(item);
+      if (kind === "Pod") this.#model.putPod(item as Pod);
+      else this.#model.put(item);
       if ((index + 1) % OBJECTS_PER_SLICE === 0 && !(await this.#yield())) return;
     }
     const isLast = this.#unlisted.size === 1;
@@ -267,6 +278,7 @@ class KubernetesSync {
     else this.#model.put(object);
     // A service changes the index, even if it changes no pod.
     if (asObject(object).kind === "Service") this.#writer.wake();
+    else this.#pods.podChanged();
     this.#scheduleFlush();
   }
 

@@ -87,11 +87,27 @@ export class KubernetesModel {
       if (!isObject(item.value)) {
         this.#problem(item.place, "not-an-object", "expected a Kubernetes object");
       } else if (item.value.kind === "Pod") {
-        this.#putPod(item.value, item.place);
+        const pod = readPod(item.value);
+        if (pod === undefined) this.#problem(item.place, "no-name", "a pod without metadata.name");
+        else this.putPod(pod);
       } else if (item.value.kind === "Service") {
         this.#putService(item.value, item.place);
       }
     }
+  }
+
+  /** Adds or updates a pod that is already parsed. */
+  putPod(pod: Pod): void {
+    const before = this.#pods.get(pod.uid);
+    const outdated = before !== undefined && isOlder(pod.resourceVersion, before.resourceVersion);
+    if (outdated || this.#deleted.pod.has(pod.uid)) return;
+    const id = podWorkloadId(pod.namespace, pod.name);
+    const owner = this.#newest(id);
+    this.#pods.set(pod.uid, pod);
+    this.#podsByWorkload.set(id, this.#otherPodsOf(id, pod.uid).concat(pod));
+    if (pod.node !== "") link(this.#podsByNode, nodeWorkloadId(pod.node), pod.uid);
+    link(this.#podsByNamespace, pod.namespace, pod.uid);
+    this.#podsChanged(id, owner);
   }
 
   /** Applies the deletion of a pod or service. */
@@ -202,6 +218,11 @@ export class KubernetesModel {
     return [...this.#podsByWorkload.keys()].sort().flatMap((id) => this.#newest(id) ?? []);
   }
 
+  /** Returns every pod of the cluster, including those that have no workload. */
+  allPods(): Pod[] {
+    return [...this.#pods.values()];
+  }
+
   /** Returns all services. It is the same list until one of them changes. */
   services(): readonly ClusterServiceSpec[] {
     this.#routing ??= this.#slices.describe([...this.#services.values()]);
@@ -242,24 +263,6 @@ export class KubernetesModel {
       .filter(({ selector }) => Object.keys(selector).length === 0)
       .flatMap((each) => each.clusterIps.map((ip): [string, string] => [ip, nameOf(each)]))
       .sort(([, a], [, b]) => (rank(a) < rank(b) ? -1 : 1));
-  }
-
-  #putPod(value: Json, place: string): void {
-    const pod = readPod(value);
-    if (pod === undefined) {
-      this.#problem(place, "no-name", "a pod without metadata.name");
-      return;
-    }
-    const before = this.#pods.get(pod.uid);
-    const outdated = before !== undefined && isOlder(pod.resourceVersion, before.resourceVersion);
-    if (outdated || this.#deleted.pod.has(pod.uid)) return;
-    const id = podWorkloadId(pod.namespace, pod.name);
-    const owner = this.#newest(id);
-    this.#pods.set(pod.uid, pod);
-    this.#podsByWorkload.set(id, this.#otherPodsOf(id, pod.uid).concat(pod));
-    if (pod.node !== "") link(this.#podsByNode, nodeWorkloadId(pod.node), pod.uid);
-    link(this.#podsByNamespace, pod.namespace, pod.uid);
-    this.#podsChanged(id, owner);
   }
 
   /** Handles a change among the pods that map to a workload id, and updates their problems. */

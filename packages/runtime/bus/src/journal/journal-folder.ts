@@ -14,9 +14,14 @@ export const JOURNAL_OPTIONS = ownOptions("RINGWALL_", {
 
 type JournalEnv = Pick<ServiceEnv<OwnValues<typeof JOURNAL_OPTIONS>>, "options" | "keys">;
 
+/** Returns the directory in which a service keeps files across restarts, if it has one. */
+export function stateDirectory({ options, keys }: JournalEnv): string | undefined {
+  return options.revocationsDir || keys || undefined;
+}
+
 /** Returns the folder of a service's journals, or undefined if it has none. */
-export function journalFolder({ options, keys }: JournalEnv): JournalFolder | undefined {
-  const directory = options.revocationsDir || keys;
-  if (!directory) return undefined;
+export function journalFolder(env: JournalEnv): JournalFolder | undefined {
+  const directory = stateDirectory(env);
+  if (directory === undefined) return undefined;
   return (name) => openJournalFile(join(directory, name));
 }

@@ -118,6 +118,25 @@ describe("checkpoints, trimming and epochs", () => {
     await stepsTo(revision);
   });
 
+  it("trims RENDERED over the size limit, even if VERSIONS is small and no checkpoint is due", async () => {
+    const limit = 40_000;
+    await running({ ...FAST, "checkpoint-records": "1000", "versions-bytes": String(limit) });
+    const inputs = await rig.headInputs();
+    const idle = Object.fromEntries(Array.from({ length: 100 }, (_, at) => [`idle-${at}`, body()]));
+    const bytesOf = async (stream: string) => (await rig.bus.jsm.streams.info(stream)).state.bytes;
+    // Each start of a renderer emits every workload again.
+    while (revision < 20) {
+      revision += 1;
+      const set = { ...idle, [A]: body(`10.0.0.${revision}`) };
+      await renderer.emit({ inputs: inputsAt(inputs, revision), full: true, set });
+    }
+    await stepsTo(revision);
+    expect(await bytesOf("rw-VERSIONS")).toBeLessThan(limit);
+    await eventually("a small RENDERED", async () => (await bytesOf("rw-RENDERED")) <= limit);
+    await change(1);
+    await stepsTo(revision);
+  });
+
   it("drops a removed workload's history from memory once it is trimmed, but keeps its version", async () => {
     await running();
     await change(1, true);

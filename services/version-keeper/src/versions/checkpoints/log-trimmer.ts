@@ -18,10 +18,10 @@ interface AgeSearch {
 
 /**
  * Trims VERSIONS and RENDERED. VERSIONS loses records that are too old or exceed the size limit,
- * but only below the older of the two checkpoints. RENDERED is trimmed at most up to the
- * last consumed batch, where a restart resumes. The last message of a stream always stays, because
- * it is the fence. After a write fails on a full store, everything trimmable is removed: storing
- * the next policy matters more than history.
+ * but only below the older of the two checkpoints. RENDERED is trimmed up to that checkpoint or,
+ * if either stream exceeds the size limit, up to the last consumed batch, where a restart resumes.
+ * The last message of a stream always stays, because it is the fence. After a write fails on a full
+ * store, everything trimmable is removed: storing the next policy matters more than history.
  */
 export class LogTrimmer {
   readonly #context: KeeperLogs;
@@ -33,6 +33,8 @@ export class LogTrimmer {
   /** VERSIONS sequence below which records exceed the age limit, or 0 if none do. */
   #ageCut = 0;
   #search: AgeSearch | undefined;
+  /** The last consumed batch when RENDERED's size was last found to be within the limit. */
+  #fittingBatch: bigint | undefined;
 
   constructor(context: KeeperLogs) {
     this.#context = context;
@@ -85,13 +87,23 @@ export class LogTrimmer {
   *trim(): Task<void> {
     const { names, versions } = this.#context;
     const { rendered } = versions;
-    const taken = this.isOverLimit ? rendered : this.#olderCheckpoint()?.rendered;
+    const isLarge = this.isOverLimit || (yield* this.#isRenderedLarge(rendered?.sequence));
+    const taken = isLarge ? rendered : this.#olderCheckpoint()?.rendered;
     if (taken !== undefined && taken.streamCreatedUnixNs === rendered?.streamCreatedUnixNs) {
       // After a rollback of RENDERED, a checkpoint can be ahead of the last consumed batch.
       const below = Math.min(Number(taken.sequence), Number(rendered.sequence));
       yield* this.#trimBelow("RENDERED", names.renderedAll, below);
     }
     yield* this.#trimBelow("VERSIONS", names.versionsAll, this.#versionsCut());
+  }
+
+  /** A full batch can be large in RENDERED and add almost nothing to VERSIONS. */
+  *#isRenderedLarge(consumed: bigint | undefined): Task<boolean> {
+    if (consumed === this.#fittingBatch) return false;
+    const state = yield* streamState("RENDERED");
+    const isLarge = sizeCut(state, this.#context.options.versionsBytes) > 0;
+    if (!isLarge) this.#fittingBatch = consumed;
+    return isLarge;
   }
 
   #olderCheckpoint(): CompleteCheckpoint | undefined {

@@ -1,4 +1,5 @@
 import { createHash } from "node:crypto";
+import { Semaphore } from "@ringwall/basics";
 import { api, type Bus } from "@ringwall/bus";
 import { ALL_PARTITIONS, partitionOf } from "@ringwall/streams";
 import { AGENT_KEY } from "@ringwall/testkit";
@@ -14,6 +15,8 @@ import {
 const CALL_MS = 15_000;
 /** For a request that is repeated while services freeze or die, and would delay their successors. */
 export const ATTEMPT_MS = 1500;
+/** Each upload is synced, and must be answered within one attempt. */
+const UPLOADS_AT_ONCE = 16;
 const COMMIT_MS = 6000;
 const PAUSE_MS = 100;
 const BLOB_PART_BYTES = 512 * 1024;
@@ -60,7 +63,8 @@ export class Operator {
     await this.#until(`commit "${message}"`, async () => {
       const head = await this.head(ATTEMPT_MS);
       if (head?.message === message) return;
-      const puts = await Promise.all(documents.map((document) => this.#put(document)));
+      const uploads = new Semaphore(UPLOADS_AT_ONCE);
+      const puts = await Promise.all(documents.map((each) => uploads.run(() => this.#put(each))));
       const { result } = await api(this.#bus).call(
         "config.commit",
         {

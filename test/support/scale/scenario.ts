@@ -31,7 +31,7 @@ const COMMIT_INTERVAL_MS = 1000;
 const SETTLE_MS = 10_000;
 /** One period of heartbeats and of status pages. */
 const IDLE_MS = 10_000;
-/** The operator uploads all files at once, and a service takes 256 requests at a time. */
+/** Each commit must be checked within the operator's timeout. */
 const FILES_PER_COMMIT = 250;
 const PROGRESS_INTERVAL_MS = 60_000;
 const DAY_MS = 86_400_000;

@@ -37,6 +37,10 @@ export function readServices(
   const described = request.describedServices.map(({ service, problem }) => [service, problem]);
   return scopes.services.get(JSON.stringify([said, request.serviceAnnotations, described]), () => {
     const rows = readRows(request, namespace, scopes);
+    for (const row of rows.values) {
+      const { portClasses } = row;
+      row.portClasses = scopes.portClasses.get(JSON.stringify(portClasses), () => portClasses);
+    }
     const called = readOutbounds(request);
     return {
       rows: rows.values,

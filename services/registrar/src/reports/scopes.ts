@@ -1,5 +1,6 @@
 import { isServiceKey } from "@ringwall/endpointmeta";
 import { containsCidr, Interner, isAddress, isCidr } from "@ringwall/policy";
+import type { EndpointRow } from "@ringwall/wire";
 import type { Scope } from "../options.ts";
 import type { ParsedServices } from "./parse-result.ts";
 
@@ -20,6 +21,8 @@ export class Scopes {
    * Cache of parsed service declarations. It lives here because the result depends on the scopes.
    */
   readonly services = new Interner<ParsedServices>(READ_MAX);
+  /** The rows in that cache share these maps, which take up to 12 KB each in V8. */
+  readonly portClasses = new Interner<EndpointRow["portClasses"]>(READ_MAX);
   readonly #scopes = new Map<string, ReadScope>();
 
   /** Throws RangeError on a service pattern or subnet that does not parse. */

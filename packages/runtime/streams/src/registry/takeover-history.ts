@@ -62,7 +62,9 @@ export class TakeoverHistory {
   add(record: StoredRecord): void {
     const key = parseRegistryKey(this.#names, record.subject);
     if (key?.kind !== "owner") return;
-    this.#owners.set(key.partition, { record });
+    // The payload may be a view of a much larger buffer.
+    const payload = new Uint8Array(record.payload);
+    this.#owners.set(key.partition, { record: { ...record, payload } });
     this.#times = undefined;
   }
 

@@ -66,7 +66,7 @@ const SIZES_AND_TIMES = ownOptions("RINGWALL_KEEPER_", {
   versionsBytes: count(
     256 * MIB,
     POSITIVE,
-    "size above which VERSIONS is trimmed regardless of age",
+    "size above which VERSIONS or RENDERED is trimmed regardless of age",
   ),
   backupOverdueMs: ms(
     2 * DAY_MS,

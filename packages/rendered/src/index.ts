@@ -49,7 +49,7 @@ export {
   type GuestToSend,
   type GuestVersion,
 } from "./objects/guest-encoder.ts";
-export { inForceDigest } from "./objects/in-force-digest.ts";
+export { fleetAddressesDigest, inForceDigest } from "./objects/in-force-digest.ts";
 export { applySetChange, type FindSet } from "./objects/object-table.ts";
 export { describeSet, type SetToSend } from "./objects/sent-objects.ts";
 export { writeResetConnections } from "./reset-connections.ts";

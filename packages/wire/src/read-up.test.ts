@@ -81,6 +81,11 @@ describe("readUp", () => {
       1024,
       (n) => ({ case: "guestsAck", value: { exceptions: [{ ack: { detail: "x".repeat(n) } }] } }),
     ],
+    [
+      "the digest of the fleet's addresses",
+      32,
+      (n) => ({ case: "guestsAck", value: { fleetAddressesDigest: new Uint8Array(n) } }),
+    ],
     ["unbound guests", 10_000, (n) => ({ case: "guestsAck", value: { unbound: many(n, "x") } })],
     [
       "a gap's detail",

@@ -153,6 +153,7 @@ function areDropsWithinLimits({ workload, packets, link, address }: SourceDrops)
 function isGuestAckWithinLimits(ack: GuestAck): boolean {
   const { seq, exceptions, unbound, problem, gaps, sourceDrops } = ack;
   return (
+    ack.fleetAddressesDigest.length <= MOST.digestBytes &&
     sourceDrops.length <= MAX_SOURCE_DROPS &&
     sourceDrops.every(areDropsWithinLimits) &&
     gaps.length <= MOST.guestGaps &&

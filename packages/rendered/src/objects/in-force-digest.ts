@@ -1,4 +1,5 @@
 import { hash } from "node:crypto";
+import { toCidrs } from "@ringwall/addresses";
 import type { WorkloadPolicy } from "@ringwall/wire";
 import type { Canonical } from "../brand.ts";
 import { bodyDigest } from "../digest.ts";
@@ -9,4 +10,13 @@ export function inForceDigest(
   addresses: readonly string[],
 ): string {
   return hash("sha256", [bodyDigest(policy), ...addresses].join());
+}
+
+/** Returns `GuestAck.fleetAddressesDigest`, in hex. */
+export function fleetAddressesDigest({
+  all,
+  nodes,
+}: Readonly<Record<"all" | "nodes", Iterable<string>>>): string {
+  const textOf = (list: Iterable<string>) => [...new Set(toCidrs([...list]))].sort().join();
+  return hash("sha256", `${textOf(all)};${textOf(nodes)}`);
 }

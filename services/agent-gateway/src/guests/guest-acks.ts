@@ -9,6 +9,7 @@ import {
   isSameSourceDrops,
   type PolicyAck,
   shortenGuestGaps,
+  toHex,
 } from "@ringwall/wire";
 import type { GatewayContext } from "../context.ts";
 import { DROPS_PER_GUEST, GAPS_PER_GUEST } from "../limits.ts";
@@ -54,6 +55,8 @@ export class GuestAcks {
 
   /** Handles a GuestAck. It affects only the guests of the push in flight and the host's members. */
   handleAck(hosted: HostedGuests, ack: GuestAck): void {
+    if (hosted.trustsClaims === undefined)
+      hosted.claimedAddresses = toHex(ack.fleetAddressesDigest);
     hosted.decideOnClaims(true);
     this.#noteBindings(hosted, ack);
     this.#noteGaps(hosted, ack);

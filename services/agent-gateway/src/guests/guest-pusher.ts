@@ -212,6 +212,7 @@ export class GuestPusher {
       this.#awaitingBodies.add(hosted),
     );
     const foreign = closing.closeForeign.length + closing.openForeign.length;
+    hosted.compareAddresses(logs.addresses.list);
     const fleetAddresses =
       mayTell && hosted.wantsAddresses ? logs.addresses.changeSince(hosted.addresses) : undefined;
     const ready = handover.findSendable(hosted);

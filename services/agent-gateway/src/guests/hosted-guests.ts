@@ -1,6 +1,6 @@
-import { GuestEncoder } from "@ringwall/rendered";
+import { fleetAddressesDigest, GuestEncoder } from "@ringwall/rendered";
 import type { RecordPosition } from "@ringwall/streams";
-import type { GuestClaims, GuestGap, SourceDrops } from "@ringwall/wire";
+import { type GuestClaims, type GuestGap, memoize, type SourceDrops } from "@ringwall/wire";
 import type { BodyCache } from "../content/body-cache.ts";
 import type { BodyObjects } from "../content/body-objects.ts";
 import type { NamedSets } from "../content/wide-list.ts";
@@ -43,6 +43,8 @@ export interface PushInFlight {
   readonly span: GuestPushSpan | undefined;
 }
 
+const digestOf = memoize((list: AddressList) => fleetAddressesDigest(list));
+
 /** The guests of one session, and the state of their delivery. */
 export class HostedGuests {
   readonly link: Session;
@@ -81,6 +83,8 @@ export class HostedGuests {
   wantsAddresses = false;
   /** The fleet's addresses that the agent was sent last; undefined if it may lack them. */
   addresses: AddressList | undefined;
+  /** The digest of the fleet's addresses that the agent had when the session began, until it is compared. */
+  claimedAddresses = "";
   /** Whether the agent was told to close each foreign guest that it lists. */
   closesForeign: ReadonlyMap<string, boolean> = new Map();
   /** From the last GuestAck: guests without an address, and why no guest's packets are filtered. */
@@ -135,6 +139,13 @@ export class HostedGuests {
     if (!isTrusted) this.networks = undefined;
     for (const guest of this.unconfirmed) this.dirty.add(guest);
     this.unconfirmed.clear();
+  }
+
+  /** Counts the gateway's first list of addresses as sent, if the agent has claimed it. */
+  compareAddresses(list: AddressList | undefined): void {
+    if (list === undefined || this.claimedAddresses === "") return;
+    if (this.claimedAddresses === digestOf(list)) this.addresses = list;
+    this.claimedAddresses = "";
   }
 
   /** Sets a guest's head for the next push, or withdraws it. */

@@ -1,6 +1,8 @@
 import { create, toBinary } from "@bufbuild/protobuf";
+import { fleetAddressesDigest } from "@ringwall/rendered";
 import {
   AgentState,
+  fromHex,
   NodeRole,
   Presence,
   SourceDropKind,
@@ -91,6 +93,26 @@ describe("the fleet's addresses", () => {
     write(scene, "db", { addresses: ["10.0.0.5"], labels: { role: "db" } });
     scene.deregister("twin");
     expect(changes(scene)).toEqual([]);
+  });
+
+  it.each([
+    { has: "10.0.0.5/32", first: [] },
+    { has: "10.0.0.4/32", first: [{ isWhole: true }] },
+  ])("go to a new session only if its host's differ ($has)", ({ has, first }) => {
+    const scene = fleet();
+    const claimed = { all: ["10.244.6.0/24", "10.0.0.6/32", has], nodes: ["10.0.0.6/32"] };
+    const digest = fromHex(fleetAddressesDigest(claimed));
+    scene.hello();
+    scene.up({
+      case: "guestsAck",
+      value: { wantsFleetAddresses: true, fleetAddressesDigest: digest },
+    });
+    scene.settle();
+    expect(changes(scene)).toMatchObject(first);
+    write(scene, "db", { addresses: ["10.0.0.7"] });
+    expect(changes(scene)).toMatchObject([
+      { isWhole: false, added: ["10.0.0.7"], removed: ["10.0.0.5"] },
+    ]);
   });
 
   it("go whole to a new session, and after a push that was not acknowledged", () => {

@@ -118,6 +118,11 @@ export class GuestInstaller implements GuestsView {
     return this.#latest;
   }
 
+  /** The fleet's addresses, if a gateway has sent them to this process. */
+  get fleet(): FleetAddresses | undefined {
+    return this.#fleet;
+  }
+
   get closings(): Closings {
     return this.#closings;
   }

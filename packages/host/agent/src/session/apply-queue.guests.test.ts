@@ -1,4 +1,6 @@
-import { bodyDigest } from "@ringwall/rendered";
+import { create } from "@bufbuild/protobuf";
+import { bodyDigest, fleetAddressesDigest } from "@ringwall/rendered";
+import { DirectiveKind, FleetAddressChangeSchema, toHex } from "@ringwall/wire";
 import { beforeEach, describe, expect, it } from "vitest";
 import { TableEnforcer } from "../guests/enforcer.ts";
 import { FaultyBackend } from "../guests/testing/faulty-backend.ts";
@@ -162,4 +164,23 @@ describe("the guests' table, like the host's,", () => {
     await pass(3);
     expect(installed()).toMatchObject({ policy: NARROW });
   });
+});
+
+it("a new session's first report has the digest of the fleet's addresses that are in force", async () => {
+  const reported = () => node.ups.findLast(({ body }) => body.case === "guestsAck").body.value;
+  const reconnect = async () => {
+    await node.send({ body: { case: "directive", value: { kind: DirectiveKind.RECONNECT } } });
+    await node.advance(15_000);
+    await node.accept();
+  };
+  await reconnect();
+  expect(reported().fleetAddressesDigest).toHaveLength(0);
+  const fleetAddresses = create(FleetAddressChangeSchema, {
+    isWhole: true,
+    added: ["10.0.0.6", "10.0.0.5"],
+  });
+  await node.push({ ...wholePush(2n, { a: NARROW }), fleetAddresses });
+  await reconnect();
+  const digest = fleetAddressesDigest({ all: fleetAddresses.added, nodes: [] });
+  expect(toHex(reported().fleetAddressesDigest)).toBe(digest);
 });

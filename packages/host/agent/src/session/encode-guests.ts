@@ -1,8 +1,9 @@
 import { create } from "@bufbuild/protobuf";
-import { inForceDigest } from "@ringwall/rendered";
+import { fleetAddressesDigest, inForceDigest } from "@ringwall/rendered";
 import {
   EnforcementMode,
   fromHex,
+  type GuestAck,
   GuestAckSchema,
   type GuestClaims,
   GuestClaimsSchema,
@@ -26,6 +27,9 @@ const SHORT_DETAIL_LENGTH = 64;
 
 /** Above this size, gaps are sent without their details and addresses. */
 const MAX_GAP_BYTES = 96 * 1024;
+
+/** The fields that only some acknowledgements have. */
+export type AckExtras = Partial<Pick<GuestAck, "lacksBase" | "fleetAddressesDigest">>;
 
 /**
  * Builds the claims for a Hello, followed by any that do not fit in it. As for a host, a policy that
@@ -90,13 +94,18 @@ function claimInForce(installer: GuestInstaller, guest: GuestRecord): Uint8Array
   return installer.isSettled(guest) ? fromHex(inForceDigest(body.policy, addresses)) : undefined;
 }
 
+/** Returns the claim that spares a new session the fleet's addresses, if they are in force. */
+export function claimFleetAddresses({ isAtRest, fleet }: GuestInstaller): AckExtras {
+  return isAtRest && fleet ? { fleetAddressesDigest: fromHex(fleetAddressesDigest(fleet)) } : {};
+}
+
 /** Encodes a GuestAck. `seq` is 0 if it answers no push. */
 export function encodeGuestAck(
   session: bigint,
   seq: bigint,
   rejections: readonly GuestRejection[],
   status: GuestStatus,
-  lacksBase = false,
+  extras: AckExtras = {},
 ): Uint8Array {
   const { unbound, problem, gaps = [], drops = [] } = status;
   const exceptions = rejections.map(({ head, status, detail: full }, index) => {
@@ -109,7 +118,7 @@ export function encodeGuestAck(
   const value = create(GuestAckSchema, {
     seq,
     exceptions,
-    lacksBase,
+    ...extras,
     unbound: [...unbound],
     problem: truncateDetail(problem),
     gaps: guestGapSize(gaps) > MAX_GAP_BYTES ? shortenGuestGaps(gaps) : [...gaps],

@@ -8,7 +8,12 @@ import type { StoredGuests } from "../store/guest-store.ts";
 import { ApplyQueue, type ApplyTarget } from "./apply-queue.ts";
 import { ChunkAssembler } from "./chunks.ts";
 import { GUEST_TIMERS, type GuestMessage } from "./contract.ts";
-import { claimGuests, encodeGuestAck } from "./encode-guests.ts";
+import {
+  type AckExtras,
+  claimFleetAddresses,
+  claimGuests,
+  encodeGuestAck,
+} from "./encode-guests.ts";
 import { encodeUp } from "./encode-up.ts";
 import { GuestReports } from "./guest-reports.ts";
 import type { Link } from "./link.ts";
@@ -92,7 +97,7 @@ export class GuestMember implements ApplyTarget {
     for (const value of this.#laterClaims) {
       this.#link.send((session) => encodeUp(session, "", { case: "guestClaims", value }));
     }
-    this.#sendStatus();
+    this.#sendStatus(claimFleetAddresses(this.installer));
     this.#reports.resend();
   }
 
@@ -261,16 +266,18 @@ export class GuestMember implements ApplyTarget {
     if (push !== undefined) {
       this.queue.acknowledge(push, rejections, (session) => {
         this.#reportedStatus = this.#status;
-        return encodeGuestAck(session, push.seq, rejections, this.#status, this.#lacksBase);
+        return encodeGuestAck(session, push.seq, rejections, this.#status, {
+          lacksBase: this.#lacksBase,
+        });
       });
     }
     this.#scheduleStatus();
     this.queue.finish(fault);
   }
 
-  #sendStatus(): void {
+  #sendStatus(extras?: AckExtras): void {
     this.#reportedStatus = this.#status;
-    this.#link.send((session) => encodeGuestAck(session, 0n, [], this.#status));
+    this.#link.send((session) => encodeGuestAck(session, 0n, [], this.#status, extras));
   }
 
   get #hasNewStatus(): boolean {

@@ -48,7 +48,9 @@ function firstBatch(isReduced) {
   });
   finish(draft.amend({ amend }, new Map()));
   const parts = encodeBatch(draft).map((bytes) => fromBinary(RenderBatchSchema, bytes));
-  const { strangers, ...effects } = finish(advancesOf({ full: draft.full, parts }, versions));
+  const { strangers, urgent, ...effects } = finish(
+    advancesOf({ full: draft.full, parts }, versions),
+  );
   const unordered = Object.entries(effects).map(([kind, list]) => [kind, new Set(list)]);
   return { draft, effects: Object.fromEntries(unordered) };
 }

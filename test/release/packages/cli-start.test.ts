@@ -53,6 +53,19 @@ test("ringwall status loads neither other commands nor their libraries", () => {
   expect(files.filter((file) => unused.test(file.slice(ROOT.length)))).toEqual([]);
 });
 
+test.each(["status", "get", "explain", "apply"])(
+  "the bundled ringwall %s does not load undici",
+  (name) => {
+    const preload = `data:text/javascript,process.on("exit", () => console.error(process.moduleLoadList.join()))`;
+    const { stderr } = spawnSync(process.execPath, ["--import", preload, BUNDLE, name, "--help"], {
+      env: { HOME: newFolder() },
+      encoding: "utf8",
+    });
+    expect(stderr).toContain("NativeModule net");
+    expect(stderr).not.toContain("undici");
+  },
+);
+
 test("the bundled ringwall --help loads less than 100 KiB", () => {
   const files = loadedFiles(BUNDLE, ["--help"]);
   expect(files.length).toBeGreaterThan(0);

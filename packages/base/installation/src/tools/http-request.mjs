@@ -1,8 +1,6 @@
 // Makes one HTTP request, directly or through a proxy. Node's fetch has one proxy setting for the whole process.
 // Plain JavaScript, because it runs before any dependency is installed.
 import { once } from "node:events";
-import http from "node:http";
-import https from "node:https";
 import { buffer } from "node:stream/consumers";
 
 /** The longest silence, also while connecting. */
@@ -10,7 +8,10 @@ const IDLE_TIMEOUT_MS = 10_000;
 
 /** Returns the whole response. Follows no redirect. */
 export async function httpRequest(target, { proxy, signal, method, headers, body }) {
-  const { Agent, request } = target.protocol === "https:" ? https : http;
+  // An ESM import would make every command load Node's WebSocket client, and with it undici.
+  const { Agent, request } = process.getBuiltinModule(
+    target.protocol === "https:" ? "node:https" : "node:http",
+  );
   const timeout = IDLE_TIMEOUT_MS;
   const url = proxy && new URL(proxy).href;
   // Node would ignore any other proxy, and connect directly.

@@ -42,7 +42,7 @@ export function keeperOperations(context: KeeperLogs, deps: OperationDeps): Oper
   const { blobs, content, committer, recovery, timer } = deps;
   const failed = failureCounter(context);
   const operations = new Operations({ names, context: tasks, queue: "keeper", failed });
-  const trees = new TreeReader(context, blobs, () =>
+  const trees = new TreeReader(context, blobs, deps.admission, () =>
     recovery.isSuspended ? { suspended: true, problem: SUSPENDED } : { problem: timer.problem },
   );
   const policies = new PolicyReader(context, content);

@@ -109,6 +109,7 @@ export {
 } from "./documents/document.ts";
 export {
   type LayerName,
+  PARSER_RELEASE,
   type ParsedTree,
   PolicyTree,
   readTree,

@@ -74,6 +74,11 @@ export class Admission {
     return this.#mutex.hold(() => this.#check(files, written, before));
   }
 
+  /** Returns `PolicyTree.serialize` of a file. Undefined unless the last tree had these bytes at this path. */
+  serialize(file: FileEntry): string | undefined {
+    return this.#hasParsed(file) ? this.#tree.serialize(layerName(file), file.path) : undefined;
+  }
+
   *#check(
     files: readonly FileEntry[],
     written: readonly FileEntry[],

@@ -1,4 +1,6 @@
 import { create, toBinary } from "@bufbuild/protobuf";
+import { PARSER_RELEASE } from "@ringwall/policy";
+import { PART_BYTES } from "@ringwall/streams";
 import { type NatsServer, startNats } from "@ringwall/testkit";
 import { ChangeListSchema, Layer } from "@ringwall/wire";
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from "vitest";
@@ -147,6 +149,38 @@ describe("configuration", () => {
     const page = await rig.tree();
     expect(page.files).toHaveLength(2_000);
     expect(page.more).toBe(true);
+  });
+
+  it("sends its parsed documents to a client of its own release, and only for the bytes that it has parsed", async () => {
+    await rig.says(await rig.keeper(), "");
+    await rig.commit([serviceFile("api", 80), serviceFile("web", 443)]);
+    const older = (await rig.tree()).commit?.inputs?.commitId ?? new Uint8Array();
+    await rig.commit([serviceFile("web", 444)]);
+    const parsed = async (parsedForRelease: string, commitId: Uint8Array = new Uint8Array()) =>
+      (await rig.call("config.tree", { parsedForRelease, commitId })).parsedDocuments;
+    const [api, web] = ['"80"', '"444"'].map((port) => expect.stringContaining(port));
+    expect(await parsed(PARSER_RELEASE)).toEqual([api, web]);
+    expect(await parsed(PARSER_RELEASE, older)).toEqual([api, ""]);
+    expect(await parsed("0.0.1")).toEqual([]);
+    expect(await parsed("")).toEqual([]);
+  });
+
+  it("keeps a page of parsed documents within one message, and leaves out one that is too large", async () => {
+    await rig.says(await rig.keeper(), "");
+    const group = (name: string, count: number) => {
+      const cidrs = Array.from({ length: count }, (_, at) => `10.${at >> 8}.${at & 255}.0/25`);
+      const text = JSON.stringify({ kind: "AddressGroup", name, cidrs });
+      return { path: `policy/address-group/${name}/address-group.yaml`, text };
+    };
+    const { result } = await rig.commit([group("a", 9_000), group("b", 9_000), group("c", 16_000)]);
+    expect(result.case).toBe("accepted");
+    const read = (after: string) =>
+      rig.call("config.tree", { parsedForRelease: PARSER_RELEASE, after });
+    const first = await read("");
+    const second = await read(`${Layer.CORE}/${first.files[0]?.path}`);
+    const isHalfPage = expect.toSatisfy((text: string) => text.length > PART_BYTES / 2);
+    expect(first).toMatchObject({ more: true, parsedDocuments: [isHalfPage] });
+    expect(second).toMatchObject({ more: false, parsedDocuments: [isHalfPage, ""] });
   });
 
   it("refuses a commit whose blob is missing, and returns stored blobs", async () => {

@@ -2,8 +2,9 @@ import { type Task, yieldToMailbox } from "@ringwall/actor";
 import { firstIndex } from "@ringwall/basics";
 import { ApiFailure } from "@ringwall/bus";
 import { compareBytes } from "@ringwall/byte-order";
-import type { BlobSource } from "@ringwall/config-tree";
+import type { Admission, BlobSource } from "@ringwall/config-tree";
 import type { WrittenOwner } from "@ringwall/declared/ledger";
+import { PARSER_RELEASE } from "@ringwall/policy";
 import {
   type CommitEntry,
   type ConfigLog,
@@ -46,14 +47,21 @@ type DescribeWait = () => { readonly problem: string; readonly suspended?: boole
 export class TreeReader {
   readonly #context: KeeperLogs;
   readonly #blobs: BlobSource;
+  readonly #admission: Admission;
   /** Caches the last older tree, because a client requests its pages in succession. */
   #older: { readonly commit: CommitEntry; readonly files: readonly FileEntry[] } | undefined;
 
   readonly #describeWait: DescribeWait;
 
-  constructor(context: KeeperLogs, blobs: BlobSource, describeWait: DescribeWait) {
+  constructor(
+    context: KeeperLogs,
+    blobs: BlobSource,
+    admission: Admission,
+    describeWait: DescribeWait,
+  ) {
     this.#context = context;
     this.#blobs = blobs;
+    this.#admission = admission;
     this.#describeWait = describeWait;
   }
 
@@ -79,7 +87,8 @@ export class TreeReader {
       throw new ApiFailure("not_found", `CONFIG has no commit ${id}`);
     }
     const files = commit === log.head ? log.tree.sorted() : yield* this.#olderFiles(log, commit);
-    const page = pageOf(files, request.after, request.limit || DEFAULT_FILES);
+    const parsed = request.parsedForRelease === PARSER_RELEASE ? this.#admission : undefined;
+    const page = pageOf(files, request.after, request.limit || DEFAULT_FILES, parsed);
     const applies = request.withApplies ? yield* findLastApplies(this.#blobs, log, commit) : [];
     const { lastChangeOf } = request;
     const changed =
@@ -173,14 +182,19 @@ function* ownerPage(
   return { owners, moreOwners: owners.length < rest.length };
 }
 
-function pageOf(files: readonly FileEntry[], after: string, limit: number) {
+function pageOf(files: readonly FileEntry[], after: string, limit: number, parsed?: Admission) {
   let next = after === "" ? 0 : firstIndex(files, ({ key }) => compareBytes(key, after) > 0);
   const page: FilePut[] = [];
+  const parsedDocuments: string[] = [];
   for (let bytes = 0; page.length < limit; next += 1) {
     const file = files[next];
-    bytes += FILE_BYTES + (file === undefined ? 0 : Buffer.byteLength(file.path));
-    if (file === undefined || (bytes > PART_BYTES && page.length > 0)) break;
+    if (file === undefined) break;
+    const whole = parsed?.serialize(file) ?? "";
+    const document = Buffer.byteLength(whole) > PART_BYTES ? "" : whole;
+    bytes += FILE_BYTES + Buffer.byteLength(file.path) + Buffer.byteLength(document);
+    if (bytes > PART_BYTES && page.length > 0) break;
     page.push(encodeFilePut(file));
+    if (parsed !== undefined) parsedDocuments.push(document);
   }
-  return { files: page, more: next < files.length };
+  return { files: page, parsedDocuments, more: next < files.length };
 }

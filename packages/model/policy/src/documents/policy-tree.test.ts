@@ -1,6 +1,9 @@
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { admitTree } from "../admission/admit.ts";
 import { diffLists } from "../diff-lists.ts";
+import { orderedConfigurations } from "../testing/index.ts";
+import { documentPath } from "./document.ts";
 import { PolicyTree, readTree, type TreeFile } from "./policy-tree.ts";
 
 const service = (name: string, port = 5432) =>
@@ -23,6 +26,37 @@ describe("PolicyTree", () => {
     expect(ports()).toEqual([["6432"]]);
     tree.remove("environment", "policy/service/pg/service.yaml");
     expect(ports()).toEqual([["5432"]]);
+  });
+
+  it("restores a serialized document exactly, with its lines", () => {
+    fc.assert(
+      fc.property(
+        orderedConfigurations,
+        ({ rulesets, services, addressGroups, routes, inventory }) => {
+          const [parsed, restored] = [new PolicyTree(), new PolicyTree()];
+          for (const [kind, specs] of [
+            ["Ruleset", rulesets],
+            ["Service", services],
+            ["AddressGroup", addressGroups],
+            ["TrafficRoute", routes],
+            ["Inventory", inventory],
+          ] as const) {
+            for (const spec of specs) {
+              const name = "namespace" in spec ? `${spec.namespace}/${spec.name}` : spec.name;
+              const path = documentPath(kind, name);
+              const text = JSON.stringify({ kind, ...spec }, undefined, 1);
+              parsed.put("core", path, text);
+              const serialized = parsed.serialize("core", path);
+              if (serialized === undefined) restored.put("core", path, text);
+              else restored.putSerialized("core", path, serialized);
+            }
+          }
+          const { documents, findings } = parsed.effective();
+          expect(restored.effective().documents).toStrictEqual(documents);
+          expect(restored.effective().findings).toEqual(findings);
+        },
+      ),
+    );
   });
 
   it("refuses unknown paths and documents stored under the wrong path", () => {

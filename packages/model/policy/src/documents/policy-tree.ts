@@ -1,9 +1,13 @@
 import { compareBytes } from "@ringwall/byte-order";
+import manifest from "../../package.json" with { type: "json" };
 import type { Finding } from "../finding.ts";
 import { LIMITS } from "../limits.ts";
 import { type AssembledDocuments, NO_DOCUMENTS, replaceDocuments } from "./assemble.ts";
-import { isDocumentPath, POLICY_MODULE, pathOf, readPath } from "./document.ts";
+import { type Document, isDocumentPath, POLICY_MODULE, pathOf, readPath } from "./document.ts";
 import { type LocatedDocument, readDocument } from "./read-document.ts";
+
+/** Only programs of the same release may exchange the results of `PolicyTree.serialize`. */
+export const PARSER_RELEASE: string = manifest.version;
 
 /** Layer of the live tree; the environment's copy of a unit overrides core's. */
 export type LayerName = "core" | "environment";
@@ -21,6 +25,8 @@ export interface ParsedTree extends AssembledDocuments {
   /** Paths of unreadable documents, so that admission does not also report them as missing. */
   readonly unreadable: ReadonlySet<string>;
 }
+
+type Serialized = readonly [Document, lines: readonly (readonly [path: string, line: number])[]];
 
 interface TreeEntry {
   readonly located?: LocatedDocument;
@@ -59,6 +65,20 @@ export class PolicyTree {
     if (entry === undefined) throw new RangeError(`the other tree has no ${layer}/${path}`);
     this.#touch(path);
     this.#layers[layer].set(path, entry);
+  }
+
+  /** Returns a file's parsed document as text. Undefined unless the file is a document without findings. */
+  serialize(layer: LayerName, path: string): string | undefined {
+    const located = this.#layers[layer].get(path)?.located;
+    return located && JSON.stringify([located.document, [...located.lines]] satisfies Serialized);
+  }
+
+  /** Like `put`, with what `serialize` returned for the same bytes at the same path. */
+  putSerialized(layer: LayerName, path: string, text: string): void {
+    const [document, lines]: Serialized = JSON.parse(text);
+    const located = { document, file: `${layer}/${path}`, lines: new Map(lines) };
+    this.#touch(path);
+    this.#layers[layer].set(path, { located, findings: [] });
   }
 
   /** Removes a file, if present. */

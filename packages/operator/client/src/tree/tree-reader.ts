@@ -5,6 +5,7 @@ import type { Operator } from "../operator.ts";
 import { textOf } from "../text/bytes.ts";
 import { getBlob, mapParallel } from "./blobs.ts";
 import type { LiveFile } from "./live-file.ts";
+import { readParsedDocuments } from "./parsed-documents.ts";
 
 /** The parsed files of one commit. */
 export interface ParsedFiles extends ParsedTree {
@@ -22,7 +23,7 @@ export interface TreeReadOptions {
   readonly pause?: () => Promise<void>;
 }
 
-/** Downloads and parses only the files that differ from those of its previous read. */
+/** Fetches only the files that differ from those of its previous read. */
 export class TreeReader {
   readonly #documents = new PolicyTree();
   readonly #held = new Map<string, LiveFile>();
@@ -50,11 +51,21 @@ export class TreeReader {
       this.#documents.remove(layer, path);
       this.#held.delete(name);
     }
-    const remote: LiveFile[] = [];
+    const missing: LiveFile[] = [];
     for (const [name, file] of wanted) {
       if (this.#held.has(name)) continue;
       if (putLocal?.(this.#documents, file)) this.#held.set(name, file);
-      else remote.push(file);
+      else missing.push(file);
+    }
+    const parsed = await readParsedDocuments(operator, missing.length, files.length);
+    const remote: LiveFile[] = [];
+    for (const file of missing) {
+      const serialized = parsed(file);
+      if (serialized === undefined) remote.push(file);
+      else {
+        this.#documents.putSerialized(file.layer, file.path, serialized);
+        this.#held.set(nameOf(file), file);
+      }
     }
     const texts = await downloadTexts(operator, remote, skipsLost);
     for (const file of remote) {

@@ -34,8 +34,9 @@ export function* readHeadDocuments(deps: QuarantineDeps): Task<Configuration> {
   const { context, blobs, admission, head } = deps;
   if (head.configuration !== undefined) return head.configuration;
   const files = [...context.config.log.tree.sorted()];
-  const result = yield* admission.check(files);
-  if (result.kind === "admitted") return result.configuration;
+  // Admitting the empty tree would drop the first commit's parsed documents.
+  const result = files.length === 0 ? undefined : yield* admission.check(files);
+  if (result?.kind === "admitted") return result.configuration;
   const tree = new PolicyTree();
   for (const file of files.filter(
     ({ path }) => isQuarantineRuleset(path) || setsLabelsOrModes(path),

@@ -109,10 +109,11 @@ export function draftRules(
     const after = { ...configuration, rulesets: [...configuration.rulesets, ...rulesets] };
     const checked = attempts
       .filter(({ stage }) => stage !== "failed")
-      .map((attempt) => ({
-        attempt,
-        verdict: connectionVerdict(after, fleet, attempt.asked.query),
-      }));
+      .map((attempt) => {
+        // Only a denial after the retry is explained to the user.
+        const query = { ...attempt.asked.query, isVerdictOnly: attempt.stage !== "retry" };
+        return { attempt, verdict: connectionVerdict(after, fleet, query) };
+      });
     // A workload's first ordinary ruleset also ends what the later tiers allowed.
     const lacking = checked.filter(({ verdict }) => lacksRule(verdict));
     for (const { attempt, verdict } of lacking) advance(attempt, after, verdict);
@@ -155,7 +156,7 @@ function toEndpoints(
   return translation.endpoints.map(({ workload, address, port }) => {
     const { isThroughKubeProxy } = translation;
     const query = { ...asked.query, to: address, toHolder: workload, port, isThroughKubeProxy };
-    const verdict = connectionVerdict(configuration, fleet, query);
+    const verdict = connectionVerdict(configuration, fleet, { ...query, isVerdictOnly: true });
     return { query, verdict, sourcePrefix: asked.sourcePrefix };
   });
 }

@@ -10,10 +10,13 @@ import { directed, exemptionListOf, exemptionRules } from "../connections/exempt
 import { authoredPeers } from "../connections/resolved-rules.ts";
 import { policyTitle } from "../network-policies/ruleset-policy.ts";
 import type { Denial, RuleVerdict, UsedExemption } from "./explanation.ts";
-import { distance, type EndQuery, ruleVerdict } from "./rule-verdict.ts";
+import { distance, type EndQuery, OUT_OF_SCOPE_DISTANCE, ruleVerdict } from "./rule-verdict.ts";
 
 /** A question about a service asks about each endpoint, and most of them have the same rulesets. */
 const compilerOf = memoize(rulesetCompiler);
+const byName = memoize(({ rulesets }: Configuration) =>
+  rulesets.toSorted((a, b) => compareBytes(a.name, b.name)),
+);
 
 /** Some of the other end's addresses on one port. */
 export interface Probe {
@@ -41,6 +44,8 @@ export class ConnectionEnd {
   /** The interfaces or domains that the workload's rules name. */
   readonly patterns: readonly string[];
   readonly #rulesets: readonly RulesetSpec[];
+  /** Those whose scope matches, even if they are disabled. */
+  readonly #selecting: readonly RulesetSpec[];
   readonly #inScope: ReadonlyMap<string, RulesetSpec>;
   readonly #list: RuleList;
   readonly #direction: RuleDirection;
@@ -50,12 +55,9 @@ export class ConnectionEnd {
     this.query = query;
     this.#list = list;
     this.#direction = list === "rules" ? RuleDirection.INBOUND : RuleDirection.OUTBOUND;
-    this.#rulesets = configuration.rulesets
-      .filter((ruleset) => ruleset[list] !== undefined)
-      .sort((a, b) => compareBytes(a.name, b.name));
-    const inScope = this.#rulesets.filter(
-      ({ enabled, scope }) => enabled !== false && matches(scope, query.local.labels),
-    );
+    this.#rulesets = byName(configuration).filter((ruleset) => ruleset[list] !== undefined);
+    this.#selecting = this.#rulesets.filter(({ scope }) => matches(scope, query.local.labels));
+    const inScope = this.#selecting.filter(({ enabled }) => enabled !== false);
     this.#inScope = new Map(inScope.map((ruleset) => [ruleset.name, ruleset]));
     const rules = joinPolicyRules(inScope.map(compilerOf(configuration).compile)).filter(
       ({ direction }) => direction === this.#direction,
@@ -128,7 +130,14 @@ export class ConnectionEnd {
 
   /** Returns the allow rule that comes closest to matching, among those that do not match. */
   #nearest(): RuleVerdict | undefined {
-    return this.#rulesets
+    if (this.query.isVerdictOnly) return undefined;
+    const selecting = this.#nearestIn(this.#selecting);
+    const isUnbeaten = selecting !== undefined && distance(selecting) < OUT_OF_SCOPE_DISTANCE;
+    return isUnbeaten ? selecting : this.#nearestIn(this.#rulesets);
+  }
+
+  #nearestIn(rulesets: readonly RulesetSpec[]): RuleVerdict | undefined {
+    return rulesets
       .flatMap((ruleset) =>
         authoredRules(ruleset)
           .filter(({ list, rule }) => list === this.#list && (rule.action ?? "allow") === "allow")

@@ -6,6 +6,7 @@ import { distinctPortRanges } from "@ringwall/rendered/decide";
 import { type IcmpTypes, icmpPort, icmpPorts, Protocol } from "@ringwall/wire";
 import { type BitSet, bitSet, EMPTY } from "../connections/bit-set.ts";
 import type { ConnectionEnd } from "./connection-end.ts";
+import type { Detail } from "./explanation.ts";
 
 /** Connections of one IP version on ports that the rules of both ends treat alike. */
 export interface Path {
@@ -42,7 +43,7 @@ export interface KnownConditions {
 }
 
 /** A connection from a workload or an address to a workload, an address, a prefix or a name. */
-export interface ConnectionQuery extends TrafficQuery, KnownConditions {
+export interface ConnectionQuery extends TrafficQuery, KnownConditions, Detail {
   readonly from: string;
   readonly to: string;
   /** For an address that workloads share, the one to ask. Default: the most permissive one. */

@@ -21,7 +21,7 @@ import {
   spansOf,
   type TrafficQuery,
 } from "./connection-paths.ts";
-import type { ConnectionExplanation } from "./explanation.ts";
+import type { ConnectionExplanation, Detail } from "./explanation.ts";
 import { RemoteAddresses } from "./remote-addresses.ts";
 import {
   ExplainError,
@@ -36,7 +36,7 @@ import {
 export { ExplainError } from "./resolve-ends.ts";
 
 /** Optional parts of a question. */
-export interface ExplainOptions extends KnownConditions {
+export interface ExplainOptions extends KnownConditions, Detail {
   /** For ICMP. Without it, the connection is allowed if any type is. */
   readonly icmpTypes?: IcmpTypes | undefined;
   /** Ends that let this traffic through whatever their rules say, as if they were not enforced. */
@@ -48,7 +48,7 @@ export interface ExplainOptions extends KnownConditions {
   readonly destination?: Partial<Omit<ResolvedEnd, "holders">> | undefined;
 }
 
-interface Question extends KnownConditions, Pick<ExplainOptions, "exemptions"> {
+interface Question extends KnownConditions, Detail, Pick<ExplainOptions, "exemptions"> {
   readonly configuration: Configuration;
   readonly everyone: readonly EffectiveWorkload[];
   readonly source: ResolvedEnd;
@@ -155,6 +155,7 @@ function explainPair(
       }),
       interface: local.workload.host === undefined ? arrival : undefined,
       remoteName: list === "rules" ? source.name : destination.name,
+      isVerdictOnly: question.isVerdictOnly,
       services,
       protocol: traffic.protocol,
       spans,

@@ -159,3 +159,9 @@ function labelOf(
 export function ruleTitle(rule: RuleVerdict): string {
   return rule.policy?.rule ?? ruleLabel(rule);
 }
+
+/** How much an answer explains. */
+export interface Detail {
+  /** Skips the search of all rulesets for the nearest rule. The `reason` of a denial is then not fit to show. */
+  readonly isVerdictOnly?: boolean | undefined;
+}

@@ -29,12 +29,12 @@ import { EMPTY } from "../connections/bit-set.ts";
 import { matchesCondition } from "../connections/conditions.ts";
 import type { HostExemptions } from "../connections/exemption-rules.ts";
 import { podsText, policyRuleName, policyTitle } from "../network-policies/ruleset-policy.ts";
-import type { Miss, MissedCheck, RuleVerdict } from "./explanation.ts";
+import type { Detail, Miss, MissedCheck, RuleVerdict } from "./explanation.ts";
 import { throughText } from "./phrases.ts";
 import type { RemoteAddresses } from "./remote-addresses.ts";
 
 /** A connection as one of its ends sees it. */
-export interface EndQuery {
+export interface EndQuery extends Detail {
   /** The workload whose rules are evaluated. */
   readonly local: EffectiveWorkload;
   readonly remote: RemoteAddresses;
@@ -62,6 +62,9 @@ const WEIGHTS: Readonly<Record<MissedCheck, number>> = {
   scope: 14,
   direction: 40,
 };
+
+/** The least distance of a rule whose scope does not match. */
+export const OUT_OF_SCOPE_DISTANCE: number = WEIGHTS.scope;
 
 /** Returns how far a rule is from matching. 0 means that it matches. */
 export function distance({ misses }: RuleVerdict): number {

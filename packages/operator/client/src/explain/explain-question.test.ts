@@ -105,6 +105,30 @@ describe("a question about many connections", () => {
     ]);
   });
 
+  it("searches the other rulesets for the nearest rule once for a group, not for each connection", () => {
+    const readsFor = (count: number): number => {
+      let reads = 0;
+      const rule = {
+        entries: [{ protocol: "tcp", ports: ["22"] }],
+        get peers() {
+          reads += 1;
+          return [{ workloads: { role: ["web"] } }];
+        },
+      };
+      const other = { name: "other", scope: { role: ["cache"] }, rules: [rule] };
+      const hosts = ["web", "db"].flatMap((role, net) =>
+        Array.from({ length: count }, (_, at) => host(`${role}-${at}`, role, `10.9.${net}.${at}`)),
+      );
+      const { groups, draft } = ask(withRulesets(DB, [other]), hosts, "role=web", "role=db", "22");
+      expect(groups).toMatchObject([
+        { connections: count ** 2, example: { nearest: { ruleset: "other" } } },
+      ]);
+      expect(draft?.allows).toBe(count ** 2);
+      return reads;
+    };
+    expect(readsFor(10)).toBe(readsFor(2));
+  });
+
   it("applies the inbound rules of the workloads in a destination prefix", () => {
     expect(ask(DB, HOSTS, "web-2", "10.0.2.0/24", "5432")).toMatchObject({
       verdict: "mixed",

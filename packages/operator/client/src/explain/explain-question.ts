@@ -1,4 +1,9 @@
-import { type AskedConnection, connectionVerdict, ExplainError } from "@ringwall/analysis";
+import {
+  type AskedConnection,
+  type ConnectionQuery,
+  connectionVerdict,
+  ExplainError,
+} from "@ringwall/analysis";
 import { OperatorError } from "@ringwall/basics";
 import { type Configuration, formatTargets, type PortRange } from "@ringwall/policy";
 import { Protocol, protocolHasPorts } from "@ringwall/wire";
@@ -77,16 +82,17 @@ export function explainQuestion(known: KnownFleet, text: QuestionText): Explanat
   const question = parseQuestion(fleet, text);
   const { from, to, target } = question;
   const listed = connectionsOf(known, question);
+  const explain = (query: ConnectionQuery) => connectionVerdict(fleet.configuration, model, query);
   const evaluated = listed.connections.map((each) => {
     if ("problem" in each) return each;
     try {
-      return { ...each, verdict: connectionVerdict(fleet.configuration, model, each.query) };
+      return { ...each, verdict: explain({ ...each.query, isVerdictOnly: true }) };
     } catch (error) {
       if (!(error instanceof ExplainError)) throw error;
       return { ...each, problem: error.message };
     }
   });
-  const groups = groupVerdicts(evaluated);
+  const groups = groupVerdicts(evaluated, explain);
   const connections = evaluated.filter((each) => "verdict" in each);
   const [first] = groups;
   if (first === undefined || connections.length === 0) {

@@ -87,8 +87,11 @@ function keyOf({ target, verdict, problem }: EvaluatedConnection): string {
   return JSON.stringify([groupVerdictOf(verdict), target, ends, rest]);
 }
 
-/** Groups connections, with the least open verdict first. */
-export function groupVerdicts(connections: readonly EvaluatedConnection[]): VerdictGroup[] {
+/** Groups connections, with the least open verdict first. `explain` is asked for each group's example. */
+export function groupVerdicts(
+  connections: readonly EvaluatedConnection[],
+  explain: (query: ConnectionQuery) => ConnectionVerdict,
+): VerdictGroup[] {
   const keyed = connections.map((each) => ({ ...each, key: keyOf(each) }));
   const pairOf = (each: EvaluatedConnection) =>
     `${each.source}\n${each.destination}\n${each.target}`;
@@ -110,7 +113,7 @@ export function groupVerdicts(connections: readonly EvaluatedConnection[]): Verd
         sources: [...new Set(members.map(({ source }) => source))],
         destinations: [...new Set(members.map(({ destination }) => destination))],
         target,
-        ...(query && verdict && { example: { from: query.from, to: query.to, ...verdict } }),
+        ...(query && verdict && { example: { from: query.from, to: query.to, ...explain(query) } }),
         ...(problem !== undefined && { problem }),
       })),
     )

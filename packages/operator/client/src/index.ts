@@ -80,6 +80,7 @@ export {
   missingWorkload,
   readFleet,
   readFleetModel,
+  readPartOfFleet,
   reportInputs,
   verdictInputs,
 } from "./fleet/fleet.ts";

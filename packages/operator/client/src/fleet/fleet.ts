@@ -1,4 +1,4 @@
-import { canIsolate, FleetModel, verdictInputsOf } from "@ringwall/analysis";
+import { canIsolate, FleetModel, hostOf, sharedNodeOf, verdictInputsOf } from "@ringwall/analysis";
 import { OperatorError } from "@ringwall/basics";
 import { type EffectiveWorkload, effectiveWorkloads, workloadSpec } from "@ringwall/policy";
 import type { WorkloadRecord } from "@ringwall/wire";
@@ -19,11 +19,28 @@ export interface FleetSnapshot extends LiveConfiguration {
  * Reads the registry and configuration, and computes each workload's effective labels, modes and
  * outbounds. Reuses the documents in `known` if the head commit has not changed.
  */
-export async function readFleet(
+export function readFleet(operator: Operator, known?: LiveConfiguration): Promise<FleetSnapshot> {
+  return readSnapshot(operator, listWorkloads(operator), known);
+}
+
+/** Like `readFleet`, but with only these workloads, and the hosts and nodes on which their modes and states depend. */
+export function readPartOfFleet(
   operator: Operator,
+  ids: readonly string[],
+): Promise<FleetSnapshot> {
+  const listing = listWorkloads(operator, ids).then((named) => {
+    const hosts = named.workloads.flatMap((record) => [hostOf(record), sharedNodeOf(record)]);
+    const all = [...new Set([...ids, ...hosts.filter((id) => id !== "")])];
+    return all.length > new Set(ids).size ? listWorkloads(operator, all) : named;
+  });
+  return readSnapshot(operator, listing);
+}
+
+async function readSnapshot(
+  operator: Operator,
+  listing: Promise<Registry>,
   known?: LiveConfiguration,
 ): Promise<FleetSnapshot> {
-  const listing = listWorkloads(operator);
   const [{ tree, configuration, findings }, registry] = await Promise.all([
     readConfiguration(operator, known, listing),
     listing,

@@ -1,11 +1,14 @@
 import { OperatorError } from "@ringwall/basics";
 import {
   count,
+  type FleetSnapshot,
   filterWorkloads,
   keptEnforcedLines,
   listStatus,
+  type Operator,
   partWordNotes,
   readFleet,
+  readPartOfFleet,
   shownState,
   toFilterable,
   unregisteredAgentViews,
@@ -13,6 +16,7 @@ import {
   workloadViews,
 } from "@ringwall/client";
 import { NOT_ENFORCING_FIX, NOT_ENFORCING_REASONS } from "@ringwall/problems";
+import type { WorkloadStatus } from "@ringwall/wire";
 import { Command } from "commander";
 import { writeSnapshotFile } from "../../../connection/snapshot-file.ts";
 import { FILTER_HELP } from "../../../help/filter-help.ts";
@@ -24,6 +28,9 @@ import type { Out } from "../../../output/out.ts";
 import { paintState } from "../../../output/states.ts";
 import { versionText, workloadTable } from "../../../output/workload-table.ts";
 import { type CommandContext, type Session, withSession } from "../../../session.ts";
+
+/** Up to this many workloads are read by their ids. */
+const FEW_IDS = 100;
 
 interface WorkloadsOptions {
   readonly selector?: string;
@@ -71,11 +78,10 @@ async function getWorkloads(
 ): Promise<void> {
   const ids = words.filter((word) => !word.includes("="));
   const selectors = words.filter((word) => word.includes("="));
-  const operator = await session.operator();
-  const [estate, statuses] = await Promise.all([readFleet(operator), listStatus(operator)]);
+  const filter = [options.selector, ...selectors].join(" ");
+  const [estate, statuses] = await read(await session.operator(), filter.trim() === "" ? ids : []);
   const all = [...workloadViews(estate, statuses), ...unregisteredAgentViews(estate, statuses)];
   const filterable = all.map((view) => ({ ...toFilterable(estate, view), view }));
-  const filter = [options.selector, ...selectors].join(" ");
   const chosen = filterWorkloads(filterable, filter)
     .map(({ view }) => view)
     .filter((view) => ids.length === 0 || ids.includes(view.id));
@@ -92,6 +98,21 @@ async function getWorkloads(
       : workloadTable(session.out, chosen, options.wide === true),
   );
   for (const note of partWordNotes(filter, filterable)) session.out.note(note);
+}
+
+/** Reads what the views of these workloads need, or the whole fleet if there are no ids or many. */
+async function read(
+  operator: Operator,
+  ids: readonly string[],
+): Promise<[FleetSnapshot, WorkloadStatus[]]> {
+  if (ids.length === 0 || ids.length > FEW_IDS)
+    return Promise.all([readFleet(operator), listStatus(operator)]);
+  const part = await readPartOfFleet(operator, ids);
+  const hosts = part.registry.workloads.flatMap(({ host }) => host || []);
+  return [
+    part,
+    await listStatus(operator, [...new Set([...ids, ...part.records.keys(), ...hosts])]),
+  ];
 }
 
 async function exportSnapshot(session: Session, file: string, isPart: boolean): Promise<void> {

@@ -364,5 +364,7 @@ export function isLocalRoute(workload: WorkloadSpec, route: string): boolean {
 /** Converts an address to its host route (`/32` or `/128`). Undefined if it is not an address. */
 export function hostRoute(address: string): string | undefined {
   const route = packetCidr(address);
+  // Only a valid address gains a length, so it needs no second parse.
+  if (!address.includes("/")) return route.includes("/") ? route : undefined;
   return isCidr(route) && lengthOf(route) === bitsOf(route) ? route : undefined;
 }

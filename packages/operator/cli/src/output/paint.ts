@@ -74,6 +74,7 @@ export function choosePaint({ isTerminal, wanted, environment }: PaintConditions
 
 /** Returns the length of a text in code points, ignoring colour codes. */
 export function visibleLength(text: string): number {
+  if (!/[^ -~]/.test(text)) return text.length;
   const plain = splitColours(text).filter((_part, index) => index % 2 === 0);
   return [...plain.join("")].length;
 }

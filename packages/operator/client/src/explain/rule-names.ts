@@ -7,6 +7,7 @@ import {
   CLOSED_OUT,
   type Configuration,
 } from "@ringwall/policy";
+import { memoize } from "@ringwall/wire";
 
 /** Returns a rule's name within its ruleset, or its position if it has none: `outbound[0]`. */
 export function authoredRuleName({ rule, list, position }: AuthoredRule): string {
@@ -14,7 +15,10 @@ export function authoredRuleName({ rule, list, position }: AuthoredRule): string
 }
 
 /** Maps rule ids to `<ruleset>/<rule>` display names. Rendered policies contain only the ids. */
-export function ruleNames(configuration: Configuration): ReadonlyMap<string, string> {
+export const ruleNames: (configuration: Configuration) => ReadonlyMap<string, string> =
+  memoize(nameRules);
+
+function nameRules(configuration: Configuration): ReadonlyMap<string, string> {
   const names = new Map<string, string>();
   for (const ruleset of configuration.rulesets) {
     for (const authored of authoredRules(ruleset)) {

@@ -1,5 +1,5 @@
 import type { Configuration, Finding } from "@ringwall/policy";
-import { type CommitSummary, toHex, type WaitingCommit } from "@ringwall/wire";
+import { type CommitSummary, memoize, toHex, type WaitingCommit } from "@ringwall/wire";
 import type { Operator } from "../operator.ts";
 import { type KnownWorkloads, withLivePolicies } from "./cluster-policies.ts";
 import { readConfigTree } from "./config-tree.ts";
@@ -22,9 +22,11 @@ export function inventoryPath(name: string): string {
   return `policy/inventory/${name}/inventory.yaml`;
 }
 
+const byPath = memoize((files: readonly LiveFile[]) => Map.groupBy(files, ({ path }) => path));
+
 /** Returns the effective file for a path. The environment layer overrides the core layer. */
 export function effectiveFile(tree: LiveTree, path: string): LiveFile | undefined {
-  const copies = tree.files.filter((file) => file.path === path);
+  const copies = byPath(tree.files).get(path) ?? [];
   return copies.find((file) => file.layer === "environment") ?? copies[0];
 }
 

@@ -9,6 +9,7 @@ import {
   type RuleSpec,
   type RulesetSpec,
 } from "@ringwall/policy";
+import { memoize } from "@ringwall/wire";
 
 /** A rule and its ruleset. */
 export interface FoundRule {
@@ -18,8 +19,11 @@ export interface FoundRule {
   readonly name: string;
 }
 
-/** Indexes all rules by the id that rendered policies use. */
-export function rulesById({ rulesets }: Configuration): ReadonlyMap<string, FoundRule> {
+/** Indexes all rules by the id that rendered policies use. Each id costs a hash, so the result is kept. */
+export const rulesById: (configuration: Configuration) => ReadonlyMap<string, FoundRule> =
+  memoize(indexRules);
+
+function indexRules({ rulesets }: Configuration): ReadonlyMap<string, FoundRule> {
   return new Map(
     rulesets.flatMap((ruleset) =>
       authoredRules(ruleset).map((authored): [string, FoundRule] => [

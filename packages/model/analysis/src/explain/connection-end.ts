@@ -17,6 +17,7 @@ const compilerOf = memoize(rulesetCompiler);
 const byName = memoize(({ rulesets }: Configuration) =>
   rulesets.toSorted((a, b) => compareBytes(a.name, b.name)),
 );
+const selectingByLabels = memoize((_: Configuration) => new Map<string, readonly RulesetSpec[]>());
 
 /** Some of the other end's addresses on one port. */
 export interface Probe {
@@ -55,8 +56,10 @@ export class ConnectionEnd {
     this.query = query;
     this.#list = list;
     this.#direction = list === "rules" ? RuleDirection.INBOUND : RuleDirection.OUTBOUND;
-    this.#rulesets = byName(configuration).filter((ruleset) => ruleset[list] !== undefined);
-    this.#selecting = this.#rulesets.filter(({ scope }) => matches(scope, query.local.labels));
+    this.#rulesets = byName(configuration);
+    this.#selecting = rulesetsSelecting(configuration, query.local.labels).filter(
+      (ruleset) => ruleset[list] !== undefined,
+    );
     const inScope = this.#selecting.filter(({ enabled }) => enabled !== false);
     this.#inScope = new Map(inScope.map((ruleset) => [ruleset.name, ruleset]));
     const rules = joinPolicyRules(inScope.map(compilerOf(configuration).compile)).filter(
@@ -163,6 +166,19 @@ export class ConnectionEnd {
     this.#peers.set(rule, bits);
     return bits;
   }
+}
+
+/** A question about two groups asks about each member many times. */
+function rulesetsSelecting(
+  configuration: Configuration,
+  labels: EndQuery["local"]["labels"],
+): readonly RulesetSpec[] {
+  const known = selectingByLabels(configuration);
+  const key = JSON.stringify(labels);
+  const found =
+    known.get(key) ?? byName(configuration).filter(({ scope }) => matches(scope, labels));
+  known.set(key, found);
+  return found;
 }
 
 function usedExemption(

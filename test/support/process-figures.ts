@@ -16,6 +16,15 @@ export function cpuMs(pid: number): number {
   return nanoseconds / 1e6;
 }
 
+/** Returns the CPU milliseconds of this process's children that have ended, to the nearest 10. */
+export function endedChildrenCpuMs(): number {
+  const fields = readFileSync("/proc/self/stat", "utf8")
+    .replace(/^.*\) /s, "")
+    .split(" ");
+  // `cutime` and `cstime` in proc_pid_stat(5), in hundredths of a second.
+  return (Number(fields[13]) + Number(fields[14])) * 10;
+}
+
 /** A field of `/proc/<pid>/status` that is given in KiB, for example `VmRSS`. */
 export function statusKiB(pid: number, field: string): number {
   const text = readFileSync(`/proc/${pid}/status`, "utf8");

@@ -18,9 +18,14 @@ export class ConsoleProcess {
   }
 
   /** Starts the console in `cwd` and waits until it listens. Port 0 selects a free port. */
-  static async start(reach: readonly string[], port = 0, cwd = ROOT): Promise<ConsoleProcess> {
+  static async start(
+    reach: readonly string[],
+    port = 0,
+    cwd = ROOT,
+    main = MAIN,
+  ): Promise<ConsoleProcess> {
     const args = [...reach, "--json", "console", "--port", `${port}`];
-    const child = spawn(process.execPath, [MAIN, ...args], {
+    const child = spawn(process.execPath, [main, ...args], {
       cwd,
       env: cleanEnvironment(),
       stdio: ["ignore", "pipe", "pipe"],

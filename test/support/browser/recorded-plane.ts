@@ -1,5 +1,5 @@
 import { toBinary } from "@bufbuild/protobuf";
-import { api } from "@ringwall/bus";
+import { api, type Bus } from "@ringwall/bus";
 import { partitionOf } from "@ringwall/streams";
 import { eventually, startNats } from "@ringwall/testkit";
 import { type FlowRecord, FlowRecordSchema } from "@ringwall/wire";
@@ -29,12 +29,7 @@ export async function startRecordedPlane(
   await operator.commit(documents, "Add the rules");
   await operator.reportAll(workloads);
   await plane.ready();
-  for (const record of records) {
-    const { workload, page } = record;
-    const subject = bus.names.flow(partitionOf(workload), workload, page?.day ?? 0);
-    // JetStream replies once the record is stored.
-    await bus.nc.request(subject, toBinary(FlowRecordSchema, record), { timeout: READY_MS });
-  }
+  await storeFlowRecords(bus, records);
   // A flow-keeper is ready once it has read the records that existed at its start.
   await plane.add("flow-keeper");
   await plane.ready(READY_MS);
@@ -46,4 +41,14 @@ export async function startRecordedPlane(
   );
   const all = started.move();
   return { url: nats.url, plane, [Symbol.asyncDispose]: () => all.disposeAsync() };
+}
+
+/** Writes records straight into FLOWS. */
+export async function storeFlowRecords(bus: Bus, records: Iterable<FlowRecord>): Promise<void> {
+  for (const record of records) {
+    const { workload, page } = record;
+    const subject = bus.names.flow(partitionOf(workload), workload, page?.day ?? 0);
+    // JetStream replies once the record is stored.
+    await bus.nc.request(subject, toBinary(FlowRecordSchema, record), { timeout: READY_MS });
+  }
 }

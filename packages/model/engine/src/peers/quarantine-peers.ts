@@ -27,9 +27,16 @@ export function withPeers(state: EngineState, ids: readonly string[], limit: num
     ...admitting.map((source) => usersOf(state, source)),
     ...[...allowed].map((source) => selectedBy(state, source)),
   ]
-    .map((group) => group.take(limit).toArray())
+    .map((group) => firstOf(group, limit))
     .sort((a, b) => a.length - b.length);
   return [...new Set([...known, ...groups.flat()])].slice(0, limit);
+}
+
+/** The console shares this code, and its browsers may lack iterator helpers. */
+function firstOf(ids: Iterable<string>, limit: number): string[] {
+  const first: string[] = [];
+  for (const id of ids) if (first.push(id) >= limit) break;
+  return first;
 }
 
 function* usersOf({ classes }: EngineState, source: number): Generator<string> {

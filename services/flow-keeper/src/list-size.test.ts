@@ -6,7 +6,8 @@ import {
   ListFlowsResponseSchema,
   StoreFlowsRequestSchema,
 } from "@ringwall/wire";
-import { expect, it } from "vitest";
+import { expect, it, vi } from "vitest";
+import { RegistryView } from "./estate/registry-view.ts";
 import { CALLED, FlowWorld } from "./testing/flow-world.ts";
 
 const MESSAGE_BYTES = 1_048_576;
@@ -14,7 +15,8 @@ const LARGE_LABELS = Object.fromEntries(
   Array.from({ length: 60 }, (_, at) => [`${at}`.padStart(60, "k"), "v".repeat(60)]),
 );
 
-it("lists records in messages that fit, after a relabel has enlarged them", () => {
+/** Returns a function that lists a page. A relabel has enlarged two records, so each takes a page. */
+function twoPages() {
   const world = new FlowWorld(1);
   const { bus } = world;
   const call = (subject: string, payload: Uint8Array): Uint8Array => {
@@ -42,12 +44,33 @@ it("lists records in messages that fit, after a relabel has enlarged them", () =
   }
   for (const [at, address] of peers.entries()) world.move(`peer-${at}`, address, LARGE_LABELS);
   bus.run(5_000);
+  const list = (after: string) => {
+    const request = create(ListFlowsRequestSchema, { filter: { ids: [...CALLED] }, after });
+    return call(bus.names.api("flow.list"), toBinary(ListFlowsRequestSchema, request));
+  };
+  return { world, list };
+}
 
+it("prepares a listing once for its pages, but anew for a first page and after ten seconds", () => {
+  const { world, list } = twoPages();
+  using members = vi.spyOn(RegistryView.prototype, "members");
+  const readsFleet = (after: string) => {
+    members.mockClear();
+    list(after);
+    return members.mock.calls.length > 0;
+  };
+  const { next } = fromBinary(ListFlowsResponseSchema, list(""));
+  expect([readsFleet(next), readsFleet("")]).toEqual([false, true]);
+  world.bus.run(10_000);
+  expect(readsFleet(next)).toBe(true);
+});
+
+it("lists records in messages that fit, after a relabel has enlarged them", () => {
+  const { list } = twoPages();
   const [listed, gaps]: [string[], string[]] = [[], []];
   let after = "";
   do {
-    const request = create(ListFlowsRequestSchema, { filter: { ids: [...CALLED] }, after });
-    const payload = call(bus.names.api("flow.list"), toBinary(ListFlowsRequestSchema, request));
+    const payload = list(after);
     expect(payload.length).toBeLessThan(MESSAGE_BYTES);
     const { records, missing, next } = fromBinary(ListFlowsResponseSchema, payload);
     for (const { workload, parties } of records) {

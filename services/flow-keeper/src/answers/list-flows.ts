@@ -26,7 +26,7 @@ const RESPONSE_BYTES = 400_000;
 const MAX_RESPONSE_BYTES = 925_000;
 const WORKLOADS_PER_STEP = 500;
 
-/** Parameters of `listFlows`. */
+/** What a listing is about. */
 export interface Listing {
   /** The table of the direction to list. */
   readonly table: FlowTable;
@@ -36,20 +36,30 @@ export interface Listing {
   readonly gapSpan: Span;
   /** List only the flows that no rule allows. */
   readonly onlyNotAllowed: boolean;
-  /** Pagination cursor from the previous response: a workload id and, optionally, its last day and run. */
-  readonly after: string;
+}
+
+/** A listing with all that its pages share. */
+export interface PreparedListing extends Listing {
+  readonly estate: QueryDeps["estate"];
+  readonly evidence: ReturnType<typeof createListGapLookup>;
+  readonly view: FlowView;
+}
+
+/** Throws ApiFailure and EffectFailed. */
+export function* prepareListing(deps: QueryDeps, listing: Listing): Task<PreparedListing> {
+  const evidence = createListGapLookup(listing.table, deps, listing.span, listing.gapSpan);
+  return { ...listing, estate: deps.estate, evidence, view: yield* flowView(deps, listing) };
 }
 
 /**
  * Lists recorded days by workload, as many as fit in one response. A workload's newest page is not
- * filtered by time, because a check of the listed flows replays all of it.
+ * filtered by time, because a check of the listed flows replays all of it. `after` is the cursor
+ * from the previous response: a workload id and, optionally, its last day and run.
  */
 export function* listFlows(
-  deps: QueryDeps,
-  { table, selected, span, gapSpan, onlyNotAllowed, after }: Listing,
+  { table, selected, span, onlyNotAllowed, estate, evidence, view }: PreparedListing,
+  after: string,
 ): Task<MessageInitShape<typeof ListFlowsResponseSchema>> {
-  const evidence = createListGapLookup(table, deps, span, gapSpan);
-  const view = yield* flowView(deps, { table, selected, onlyNotAllowed });
   const [first = "", day = "", run = "0"] = after.split(" ");
   const records: FlowRecord[] = [];
   const missing: MissingEvidence[] = [];
@@ -71,10 +81,7 @@ export function* listFlows(
       const sinceS = isNewest ? 0 : span.sinceS;
       const record = stored.record(id, sinceS, view, ({ cidr, party }) =>
         isNewest
-          ? withLaterHolders(
-              party,
-              deps.estate.holdersSince(cidr, stored.untilS, id, table.direction),
-            )
+          ? withLaterHolders(party, estate.holdersSince(cidr, stored.untilS, id, table.direction))
           : party,
       );
       // In an unfiltered list, keep empty pages: they show that there was no traffic.
@@ -103,7 +110,7 @@ const MAX_GAPS = 1_000;
 /** Returns a view that gives flows the current verdicts and labels, and then filters by verdict. */
 export function* flowView(
   { drafts, estate }: QueryDeps,
-  { table, selected, onlyNotAllowed }: Omit<Listing, "span" | "gapSpan" | "after">,
+  { table, selected, onlyNotAllowed }: Omit<Listing, "span" | "gapSpan">,
 ): Task<FlowView> {
   const configuration = withClusterPolicies(yield* drafts.head(), estate.cluster);
   const ids = selected.map(({ id }) => id);

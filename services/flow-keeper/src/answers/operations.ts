@@ -12,7 +12,8 @@ import type { WorkloadFilter } from "@ringwall/wire";
 import type { FlowContext } from "../context.ts";
 import { checkDraft, checkWindow, finish } from "./check-draft.ts";
 import { createListGapLookup, sinceInstallation } from "./evidence.ts";
-import { flowView, listFlows } from "./list-flows.ts";
+import { flowView, listFlows, prepareListing } from "./list-flows.ts";
+import { OpenListings } from "./open-listings.ts";
 import { type OperationDeps, type QueryDeps, startQuery } from "./query-deps.ts";
 import { type SelectedWorkload, selectWorkloads } from "./selection.ts";
 import { summarizeFlows } from "./summarize-flows.ts";
@@ -32,24 +33,20 @@ export function addFlowOperations(
   { readers, summaries, guard }: QueryPools,
   shared: OperationDeps,
 ): void {
+  const listings = new OpenListings(shared);
   readers.add("flow.list", function* (request) {
-    const deps = startQuery(shared);
     const { filter, sinceUnixMs, onlyNotAllowed, after, outbound } = request;
-    const span = spanSince(deps.context, sinceUnixMs);
-    const selected = yield* select(deps, filter, span);
-    const table = yield* tableOf(deps, outbound);
-    return {
-      outbound,
-      sample: table.hasSample,
-      ...(yield* listFlows(deps, {
-        table,
-        selected,
-        span,
-        gapSpan: gapSpanOf(deps, span, request),
-        onlyNotAllowed,
-        after,
-      })),
-    };
+    const span = spanSince(shared.context, sinceUnixMs);
+    const listing = yield* listings.find(request, function* () {
+      const deps = startQuery(shared);
+      const selected = yield* select(deps, filter, span);
+      const table = yield* tableOf(deps, outbound);
+      const gapSpan = gapSpanOf(deps, span, request);
+      return yield* prepareListing(deps, { table, selected, span, gapSpan, onlyNotAllowed });
+    });
+    const page = yield* listFlows(listing, after);
+    if (page.next === "") listings.close(request);
+    return { outbound, sample: listing.table.hasSample, ...page };
   });
   readers.add("flow.groups", function* (request) {
     const deps = startQuery(shared);

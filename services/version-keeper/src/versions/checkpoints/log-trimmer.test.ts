@@ -36,7 +36,11 @@ it("keeps the unread batches of RENDERED if a checkpoint is from before its roll
   const at = (sequence) => ({ epoch: 1n, rendered: { streamCreatedUnixNs: 1n, sequence } });
   const outbox = new Outbox();
   const checkpoints = { complete: () => [at(20n), at(64n)] };
-  const trimmer = new LogTrimmer({ names: {}, outbox, versions: at(31n), checkpoints });
-  new Tasks(outbox, "task").start(trimmer.trim());
+  const options = { versionsBytes: LIMIT };
+  const trimmer = new LogTrimmer({ names: {}, outbox, options, versions: at(31n), checkpoints });
+  const tasks = new Tasks(outbox, "task");
+  tasks.start(trimmer.trim());
+  const [{ tag }] = outbox.takeEffects()[0].effects;
+  tasks.handleMessage({ kind: "stream-info", tag, ...stream(33, LIMIT) });
   expect(JSON.stringify(outbox.takeEffects())).toContain('"stream":"RENDERED","below":31');
 });

@@ -73,6 +73,7 @@ export class HelloListener {
     const workload = authorizer.authorize(hello)?.workload;
     if (workload === undefined || (isLate && this.#queue.has(workload))) return;
     if (isLate) context.outbox.count("ringwall_orphaned_hellos_total");
+    if (this.#queue.has(workload)) context.outbox.count("ringwall_dropped_ups_total");
     // An agent can use any number of unregistered ids, so their Hellos must not be kept.
     if (logs.registry.has(workload)) this.#queue.add(workload, { hello, isLate });
     else inbox.handleHello(hello, isLate);

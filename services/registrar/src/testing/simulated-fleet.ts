@@ -6,7 +6,7 @@ import {
   type MessageShape,
   toBinary,
 } from "@bufbuild/protobuf";
-import { partitionOf } from "@ringwall/streams";
+import { parseRegistryKey, partitionOf } from "@ringwall/streams";
 import { AGENT_KEY, type Faults, type SimActor, SimBus } from "@ringwall/testkit";
 import {
   LeaseBatchSchema,
@@ -104,10 +104,9 @@ export class SimulatedFleet {
 
   /** Returns the workloads currently in REGISTRY. */
   stored(): WorkloadRecord[] {
-    const head = this.bus.names.registryAll.slice(0, -1);
     const last = new Map<string, WorkloadRecord | undefined>();
     for (const record of this.bus.stream("REGISTRY").records) {
-      if (!record.subject.endsWith(".OWNER") && record.subject.startsWith(head)) {
+      if (parseRegistryKey(this.bus.names, record.subject)?.kind === "workload") {
         const gone = record.payload.length === 0;
         const value = gone ? undefined : fromBinary(WorkloadRecordSchema, record.payload);
         last.set(record.subject, value);

@@ -78,7 +78,7 @@ export const GATEWAY_METRICS: readonly MetricDescription[] = [
   ),
   counter(
     "ringwall_dropped_ups_total",
-    "Agent messages dropped by the rate limit or the limit on unregistered ids",
+    "Agent messages dropped by the rate limit, the limit on unregistered ids, or a newer Hello",
   ),
   counter("ringwall_malformed_ups_total", "Malformed agent messages"),
   counter(

@@ -5,11 +5,13 @@ import type { AgentAuthorizer } from "../session/agent-authorizer.ts";
 import type { AgentInbox } from "../session/agent-inbox.ts";
 import type { UrgentWorkloads } from "../session/urgent-workloads.ts";
 import type { GatewayFailureDetector } from "./failure-detector.ts";
-import { HelloQueue } from "./hello-queue.ts";
+import { HelloQueue, type WaitingHello } from "./hello-queue.ts";
 import type { UnansweredHellos } from "./unanswered-hellos.ts";
 import type { Withdrawal } from "./withdrawal.ts";
 
 const CHECK_INTERVAL_MS = 1000;
+
+const LONG_WAIT_MS = 1_000;
 
 interface HelloListenerDeps {
   readonly context: GatewayContext;
@@ -36,9 +38,17 @@ export class HelloListener {
 
   constructor(deps: HelloListenerDeps) {
     this.#deps = deps;
-    this.#queue = new HelloQueue(deps.context.tasks, deps.urgent, ({ hello, isLate }) =>
-      deps.inbox.handleHello(hello, isLate),
+    this.#queue = new HelloQueue(deps.context.tasks, deps.urgent, (waiting) =>
+      this.#answer(waiting),
     );
+  }
+
+  /** A long wait counts as a stall, or the registrar would take the waiting hosts for silent. */
+  #answer({ hello, isLate, receivedMs }: WaitingHello): void {
+    const { context, inbox } = this.#deps;
+    const nowMs = context.moment().monotonicMs;
+    if (nowMs - receivedMs > LONG_WAIT_MS) context.stalls.add(nowMs - receivedMs, nowMs);
+    inbox.handleHello(hello, isLate);
   }
 
   /** Starts the periodic check for unanswered Hellos. */
@@ -74,8 +84,9 @@ export class HelloListener {
     if (workload === undefined || (isLate && this.#queue.has(workload))) return;
     if (isLate) context.outbox.count("ringwall_orphaned_hellos_total");
     if (this.#queue.has(workload)) context.outbox.count("ringwall_dropped_ups_total");
+    const receivedMs = context.moment().monotonicMs;
     // An agent can use any number of unregistered ids, so their Hellos must not be kept.
-    if (logs.registry.has(workload)) this.#queue.add(workload, { hello, isLate });
+    if (logs.registry.has(workload)) this.#queue.add(workload, { hello, isLate, receivedMs });
     else inbox.handleHello(hello, isLate);
   }
 

@@ -9,6 +9,8 @@ const HELLOS_PER_TURN = 8;
 export interface WaitingHello {
   readonly hello: Delivery;
   readonly isLate: boolean;
+  /** Monotonic. */
+  readonly receivedMs: number;
 }
 
 /**

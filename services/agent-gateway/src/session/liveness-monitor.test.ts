@@ -20,6 +20,20 @@ function reportedStallMs(bench: Bench): number {
 }
 
 describe("a gateway that is behind", () => {
+  it("tells the registrars for how long a Hello has waited for its turn", () => {
+    const bench = synced();
+    const step = bench.step.bind(bench);
+    const turns = [];
+    bench.step = (message) => (message.kind === "again" ? turns.push(message) : step(message));
+    for (let count = 0; count < 9; count += 1) bench.hello();
+    bench.wait(20_000);
+    expect(reportedStallMs(bench)).toBe(0);
+    bench.step = step;
+    for (const turn of turns) step(turn);
+    bench.wait(5_000);
+    expect(reportedStallMs(bench)).toBeGreaterThan(0);
+  });
+
   it("ends a session only after the agent was silent while the gateway could receive", () => {
     const bench = synced();
     stall(bench, 60_000);

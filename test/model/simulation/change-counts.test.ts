@@ -187,7 +187,14 @@ describe("with 10,000 pods on 100 nodes", () => {
     rule("in", [{ workloads: { app: ["app-501"] } }], 443),
   ]);
   const restart: CountedChange = {
-    setup: { affected: 10, make: (operator) => operator.commit([admission], "a narrow rule") },
+    setup: {
+      affected: 10,
+      async make(operator) {
+        // The registrar writes its snapshot once the new fleet is quiet.
+        await fleet.run(20_000);
+        await operator.commit([admission], "a narrow rule");
+      },
+    },
     affected: 13,
     async make(operator) {
       fleet.restart();

@@ -51,7 +51,7 @@ function twoPages() {
   return { world, list };
 }
 
-it("prepares a listing once for its pages, but anew for a first page and after ten seconds", () => {
+it("prepares a listing once for its pages, but again for a first page and after ten seconds", () => {
   const { world, list } = twoPages();
   using members = vi.spyOn(RegistryView.prototype, "members");
   const readsFleet = (after: string) => {

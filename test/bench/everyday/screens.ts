@@ -42,7 +42,7 @@ export class ConsoleTab {
     return new ConsoleTab(browser, page, new URL(url).origin);
   }
 
-  /** Loads the page anew, as a link from elsewhere does, so that it has no data yet. */
+  /** Reloads the page, as a link from elsewhere does, so that it has no data yet. */
   async load(search: string, selector: string): Promise<void> {
     await this.#page.goto(`${this.#origin}/?${search}`);
     await this.#waitFor(selector);

@@ -18,7 +18,7 @@ interface OpenListing {
 
 /**
  * Keeps what a listing has prepared for its next pages, because preparing costs the whole fleet. A
- * first page is always prepared anew, and so is the first after a commit.
+ * first page never reuses that work, and neither does the first page after a commit.
  */
 export class OpenListings {
   readonly #deps: OperationDeps;

@@ -152,7 +152,7 @@ export class RegistryFollower {
     this.#projection.lost(detail);
   }
 
-  /** Only the first read starts from the snapshot. A later one follows from a doubt. */
+  /** Only the first read starts from the snapshot. A later one checks what was read. */
   #open(read: Read, source: "snapshot" | "stream" = "stream"): void {
     const { names, tasks } = this.#context;
     const { headersOnly } = this.#projection;

@@ -158,6 +158,7 @@ export function canonicalOrderedRule(rule: OrderedRule): Canonical<OrderedRule> 
     icmpv6Types: ascending(rule.icmpv6Types),
     interfaces: inByteOrder(rule.interfaces),
     domains: inByteOrder(rule.domains),
+    expiresUnixS: rule.expiresUnixS ?? 0,
   });
 }
 

@@ -11,6 +11,7 @@ import {
   type ResolvedRule,
   type WorkloadPolicy,
 } from "@ringwall/wire";
+import { deadlineText } from "./decide/deadlines.ts";
 import { actionName, directionName, orderedRuleId, tierName } from "./ordered-rule.ts";
 
 /** Formats a delta change as one human-readable line, without normalising or validating it. */
@@ -85,6 +86,7 @@ function describeOrderedRule(rule: OrderedRule): string {
     ...listText("types", formatIcmpTypes(rule)),
     ...listText("domains", rule.domains),
     ...listText("interfaces", rule.interfaces),
+    ...(rule.expiresUnixS ? [`expires=${deadlineText(rule.expiresUnixS)}`] : []),
     placeText(rule),
   ].join(" ");
 }

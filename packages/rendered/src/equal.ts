@@ -40,6 +40,7 @@ export function sameOrderedRuleHead(a: OrderedRule, b: OrderedRule): boolean {
     a.action === b.action &&
     a.tier === b.tier &&
     a.order === b.order &&
+    a.expiresUnixS === b.expiresUnixS &&
     sameList(a.icmpTypes, b.icmpTypes, Object.is) &&
     sameList(a.icmpv6Types, b.icmpv6Types, Object.is) &&
     sameList(a.interfaces ?? [], b.interfaces ?? [], Object.is) &&

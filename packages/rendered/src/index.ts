@@ -29,6 +29,7 @@ export * from "./decide/index.ts";
 export { describe, describeChanges } from "./describe.ts";
 export { delta, diff } from "./diff.ts";
 export { bodyDigest, bodyDigestBytes, encodeManifest } from "./digest.ts";
+export { hasDeadlines, msUntilNextEnd, policyAt } from "./ended-rules.ts";
 export { enforcedPart } from "./enforced-part.ts";
 export { equal } from "./equal.ts";
 export { RenderedError, type RenderedErrorCode } from "./errors.ts";

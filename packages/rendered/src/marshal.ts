@@ -23,6 +23,7 @@ const POLICY = { version: 0x08, mode: 0x10, rule: 0x1a, route: 0x22, orderedRule
 const ORDERED = { match: 0x0a, direction: 0x10, action: 0x18, tier: 0x20, order: 0x28 };
 const ICMP_TYPES = { v4: 0x32, v6: 0x3a };
 const NAMES = { interface: 0x42, domain: 0x4a };
+const EXPIRES = 0x50;
 const RULE = { id: 0x0a, peer: 0x12, protocol: 0x18, port: 0x22 };
 const PORT = { start: 0x08, end: 0x10 };
 const ROUTE = { outbound: 0x0a, route: 0x12, split: 0x1a, addressV4: 0x22, addressV6: 0x2a };
@@ -92,6 +93,7 @@ export function writeOrdering(to: WireWriter, rule: Ordering): void {
   writeIcmpTypes(to, ICMP_TYPES.v6, rule.icmpv6Types);
   to.texts(NAMES.interface, rule.interfaces ?? []);
   to.texts(NAMES.domain, rule.domains ?? []);
+  if (rule.expiresUnixS) to.uint32(EXPIRES, rule.expiresUnixS);
 }
 
 function writeIcmpTypes(to: WireWriter, tag: number, numbers: readonly number[]): void {

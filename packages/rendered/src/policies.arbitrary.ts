@@ -79,6 +79,7 @@ export const orderedRule: fc.Arbitrary<OrderedRule> = fc
     order: fc.constantFrom(0, 1, 1_000_999),
     icmpTypes,
     icmpv6Types: icmpTypes,
+    expiresUnixS: fc.constantFrom(0, 0, 1_800_000_000, 4_000_000_000),
     interfaces: fc.array(fc.constantFrom("wg0", "wg*", "Eth0.7"), { maxLength: 3 }),
     domains: fc.array(fc.constantFrom("a.test", "*.a.test", "_b.test"), { maxLength: 3 }),
   })

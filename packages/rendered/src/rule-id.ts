@@ -5,6 +5,14 @@ import { withoutQuarantineRole } from "./quarantine-role.ts";
 /** A rule of the receiver tier has the id of the deny that it stands for, and a hash of its ports. */
 const RECEIVER_ID = /^receiver:(.+):[0-9a-f]+$/;
 
+/** Begins the rendered id of a grant's rule, which takes nothing away from other peers. */
+export const GRANT_PREFIX = "grant:";
+
+/** True for a rule that `ringwall allow` made. */
+export function isGrantRule({ id }: { readonly id: string }): boolean {
+  return id.startsWith(GRANT_PREFIX);
+}
+
 /** The parts of a rendered rule's id. */
 export interface Provenance {
   /** Id of the authored rule. */
@@ -42,5 +50,6 @@ export function provenance(id: string): Provenance {
 /** Returns the authored part of a rendered rule's id. Unlike `provenance`, it accepts any text. */
 export function authoredIdOf(id: string): string {
   const whole = id.split("/", 1)[0] ?? "";
+  if (isGrantRule({ id })) return whole.slice(GRANT_PREFIX.length);
   return RECEIVER_ID.exec(whole)?.[1] ?? withoutQuarantineRole(whole);
 }

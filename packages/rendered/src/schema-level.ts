@@ -3,7 +3,7 @@ import type { PolicyInput } from "./canonical.ts";
 import type { DecisionRule } from "./decide/decide.ts";
 
 /** The highest schema level that this library reads. */
-export const SCHEMA_LEVEL = 7;
+export const SCHEMA_LEVEL = 8;
 
 /** The schema level of a policy with a route that takes over a ClusterIP. */
 export const CLUSTER_ROUTES_LEVEL = 4;
@@ -17,12 +17,18 @@ export const FOLLOWED_ROUTES_LEVEL = 6;
 /** The schema level of a policy with rules of the receiver tier. */
 export const RECEIVER_TIER_LEVEL = 7;
 
+/** The schema level of a policy with a rule that expires. */
+export const DEADLINES_LEVEL = 8;
+
 /**
- * Returns the schema level that a reader of this policy needs: 7 with the receiver tier, 6 with a followed
+ * Returns the schema level that a reader of this policy needs: 8 with a rule that expires,
+ * 7 with the receiver tier, 6 with a followed
  * route, 5 with a route that resets connections, 4 with a route for a ClusterIP, 3 with interfaces or
  * domains, 2 with other ordered rules, else 1.
  */
 export function schemaLevelOf(policy: PolicyInput | undefined): number {
+  const ofRules = schemaLevelOfRules(policy?.orderedRules ?? []);
+  if (ofRules === DEADLINES_LEVEL) return ofRules;
   if (policy?.orderedRules?.some(({ tier }) => tier === RuleTier.RECEIVER))
     return RECEIVER_TIER_LEVEL;
   const routes = policy?.outboundRoutes ?? [];
@@ -30,7 +36,7 @@ export function schemaLevelOf(policy: PolicyInput | undefined): number {
   if (routes.some(({ resetConnections }) => resetConnections)) return RESET_ROUTES_LEVEL;
   if (routes.some(({ clusterService }) => clusterService !== undefined))
     return CLUSTER_ROUTES_LEVEL;
-  return schemaLevelOfRules(policy?.orderedRules ?? []);
+  return ofRules;
 }
 
 /** True if a route has splits that are translated from a cluster's Gateway API routes. */
@@ -40,9 +46,10 @@ export function isFollowedRoute({ splits }: OutboundRoute): boolean {
 
 /** Like `schemaLevelOf`, for the ordered rules of a policy, a manifest or a compiled ruleset. */
 export function schemaLevelOfRules(
-  orderedRules: readonly Pick<DecisionRule, "interfaces" | "domains">[],
+  orderedRules: readonly Pick<DecisionRule, "interfaces" | "domains" | "expiresUnixS">[],
 ): number {
   if (orderedRules.length === 0) return 1;
+  if (orderedRules.some((rule) => rule.expiresUnixS)) return DEADLINES_LEVEL;
   return orderedRules.some((rule) => rule.interfaces?.length || rule.domains?.length) ? 3 : 2;
 }
 

@@ -29,7 +29,17 @@ export function withRules(policy: WorkloadPolicy, rules: readonly BodyRule[]): W
   const inboundRules: ResolvedRule[] = [];
   const orderedRules: OrderedRule[] = [];
   for (const rule of rules) {
-    const { id, protocol, ports, peerCidrs, direction, action, tier, order } = rule;
+    const {
+      id,
+      protocol,
+      ports,
+      peerCidrs,
+      direction,
+      action,
+      tier,
+      order,
+      expiresUnixS = 0,
+    } = rule;
     const names = { interfaces: [...(rule.interfaces ?? [])], domains: [...(rule.domains ?? [])] };
     const hasTypes = protocol === Protocol.ICMP && ports.length > 0;
     const match = create(ResolvedRuleSchema, {
@@ -42,6 +52,7 @@ export function withRules(policy: WorkloadPolicy, rules: readonly BodyRule[]): W
       plainIds.has(id) &&
       action === RuleAction.ALLOW &&
       !hasTypes &&
+      expiresUnixS === 0 &&
       names.interfaces.length === 0
     ) {
       inboundRules.push(match);
@@ -50,7 +61,16 @@ export function withRules(policy: WorkloadPolicy, rules: readonly BodyRule[]): W
     const { icmpTypes, icmpv6Types } = icmpTypesOfPorts(hasTypes ? ports : []);
     const types = { icmpTypes: [...icmpTypes], icmpv6Types: [...icmpv6Types] };
     orderedRules.push(
-      create(OrderedRuleSchema, { match, direction, action, tier, order, ...types, ...names }),
+      create(OrderedRuleSchema, {
+        match,
+        direction,
+        action,
+        tier,
+        order,
+        expiresUnixS,
+        ...types,
+        ...names,
+      }),
     );
   }
   return canonical({ ...policy, inboundRules, orderedRules });

@@ -2,12 +2,15 @@
 import {
   compareRules,
   type DecisionRule,
+  GRANT_PREFIX,
   ruleId,
   withQuarantineRole,
 } from "@ringwall/rendered/decide";
 import { Protocol, RuleAction, RuleDirection, RuleTier } from "@ringwall/wire";
 import { type AuthoredRule, authoredRules } from "./authored-rules.ts";
 import { isMarkerRuleset } from "./cluster/marker-ruleset.ts";
+import { deadlineOf, isEnded } from "./deadlines/deadline.ts";
+import { grantIdOf } from "./deadlines/grants.ts";
 import { type EntryPorts, entriesKey, matchesNothing, portsOfEntries } from "./entry-ports.ts";
 import { peerPrefixes } from "./except.ts";
 import type { ActionName, EntrySpec, PeerSpec, RuleSpec, RulesetSpec, TierName } from "./model.ts";
@@ -34,7 +37,7 @@ const ACTIONS: Readonly<Record<ActionName, RuleAction>> = {
 
 /** One protocol of an authored rule, ready for `decide`. */
 export interface PolicyRule extends DecisionRule {
-  /** `id` without its protocol suffix and without a quarantine's prefix. */
+  /** `id` without its protocol suffix and without a quarantine's or grant's prefix. */
   readonly authoredId: string;
   /** A peer with `except` is replaced by its remaining prefixes. A `domain` moves to `domains`. */
   readonly peers: readonly PeerSpec[];
@@ -78,13 +81,15 @@ function closingRule(authoredId: string, direction: RuleDirection): PolicyRule {
 /**
  * Compiles a ruleset into one rule for each enabled rule and protocol, in authored order. An
  * ordinary ruleset ends with `CLOSED_IN` if it has the key `rules`, and with `CLOSED_OUT` if it has
- * `outbound`. A disabled ruleset has no rules and closes nothing.
+ * `outbound`. A disabled ruleset has no rules. Neither it nor a grant closes anything.
  */
 export function compileRuleset(spec: RulesetSpec, context: CompileContext): PolicyRule[] {
   if (spec.enabled === false) return [];
   const compiled: PolicyRule[] = [];
   for (const authored of authoredRules(spec))
     compiled.push(...compileRule(spec, authored, context));
+  if (grantIdOf(spec) !== undefined)
+    return compiled.map((rule) => ({ ...rule, id: GRANT_PREFIX + rule.id }));
   if (isMarkerRuleset(spec)) return compiled;
   if (spec.tier === undefined && spec.rules !== undefined) compiled.push(CLOSED_IN);
   if (spec.tier === undefined && spec.outbound !== undefined) compiled.push(CLOSED_OUT);
@@ -133,15 +138,19 @@ function compileRule(
   const interfaces = interfacesOf(rule);
   // Admission refuses an empty list too. In a policy, it would mean every interface.
   if (interfaces?.length === 0) return [];
-  const domains = domainsOf(rule);
+  const hasEnded = isEnded(rule);
+  const domains = hasEnded ? [] : domainsOf(rule);
   const authoredId = authoredRuleId(spec.name, rule, list);
   const action = ACTIONS[rule.action ?? "allow"];
+  // An inbound allow rule stays without peers, or its end would open the fallback ports that it lists.
+  if (hasEnded && !(isInbound && action === RuleAction.ALLOW)) return [];
+  const expiresUnixS = hasEnded ? undefined : deadlineOf(rule);
   const tier = spec.tier === undefined ? RuleTier.ORDINARY : TIERS[spec.tier];
   const priority = spec.priority ?? DEFAULT_PRIORITY;
   const isOrdinaryAllow = tier === RuleTier.ORDINARY && action === RuleAction.ALLOW;
   const addressed =
     domains.length === 0 ? rule.peers : rule.peers.filter(({ domain }) => domain === undefined);
-  const peers = withoutExcept(addressed, context);
+  const peers = hasEnded ? [] : withoutExcept(addressed, context);
   const role = authoredQuarantineRole(spec, rule);
   const origin = { ruleset: spec.name, rule, list, position };
   return portsOf(rule, context).map((entry) => ({
@@ -158,11 +167,13 @@ function compileRule(
       isInbound &&
       isOrdinaryAllow &&
       interfaces === undefined &&
+      expiresUnixS === undefined &&
       fitsInboundRule(entry)
     ),
     origin,
     ...(interfaces !== undefined && { interfaces }),
     ...(domains.length > 0 && { domains }),
+    ...(expiresUnixS !== undefined && { expiresUnixS }),
   }));
 }
 

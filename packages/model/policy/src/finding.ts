@@ -39,6 +39,7 @@ export type FindingRule =
   | "except"
   | "domain"
   | "interface"
+  | "expires"
   | "selector-negative"
   | "cidr"
   | "cidr-host-bits"

@@ -8,6 +8,7 @@ export {
 export { type AdmitOptions, admit, admitTree } from "./admission/admit.ts";
 export { authoredPeerFindings } from "./admission/authored-peers.ts";
 export { findVoidAllows } from "./admission/empty-lists.ts";
+export { expiresProblem } from "./admission/expires.ts";
 export { findInUse } from "./admission/in-use.ts";
 export { TreeValidator } from "./admission/tree-validator.ts";
 export { append } from "./append.ts";
@@ -87,6 +88,15 @@ export {
 export { containerLabels, PROJECT_LABEL, SERVICE_LABEL } from "./containers/labels.ts";
 export { ContainerPools, POOL_REASON, POOL_REMEDY } from "./containers/pools.ts";
 export { ProjectDecider } from "./containers/project-decider.ts";
+export { configurationAt } from "./deadlines/configuration-at.ts";
+export {
+  deadlineOf,
+  type ExpiringRule,
+  expiringRules,
+  expiringRulesOf,
+  isEnded,
+} from "./deadlines/deadline.ts";
+export { grantIdOf, WORKLOAD_LABEL, workloadsNamedBy } from "./deadlines/grants.ts";
 export { diffLists } from "./diff-lists.ts";
 export {
   type AssembledConfiguration,

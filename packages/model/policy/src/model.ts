@@ -77,6 +77,8 @@ export interface RuleSpec {
   readonly description?: string;
   /** Default true. */
   readonly enabled?: boolean;
+  /** When the rule ends, as a time with a zone such as `2027-03-01T18:00Z`. Never when absent. */
+  readonly expires?: string;
   /** Optional. Must be `inbound` under `rules` and `outbound` under `outbound`. */
   readonly direction?: string;
   /** `allow` (default), `deny`, or `pass` to skip to the next tier. The last two need a tier. */

@@ -83,5 +83,6 @@ function fromOrderedRule(rule: OrderedRule): BodyRule {
     peerCidrs,
     ...(rule.interfaces.length > 0 && { interfaces: rule.interfaces }),
     ...(rule.domains.length > 0 && { domains: rule.domains }),
+    ...(rule.expiresUnixS > 0 && { expiresUnixS: rule.expiresUnixS }),
   };
 }

@@ -13,6 +13,8 @@ export interface DecisionRule extends ProtocolPorts {
   readonly interfaces?: readonly string[];
   /** Patterns of the names that are further peers of an outbound allow rule. Never empty. */
   readonly domains?: readonly string[];
+  /** Unix time from which the rule matches nothing. `decide` knows no time, and ignores it. */
+  readonly expiresUnixS?: number;
 }
 
 /** The kind of connection to evaluate. */

@@ -9,6 +9,7 @@ import {
   RuleDirection,
   RuleTier,
 } from "@ringwall/wire";
+import { isGrantRule } from "../rule-id.ts";
 import type { BodyRule } from "./body-rules.ts";
 import type { DecisionRule } from "./decide.ts";
 import { isOldBaselineRule } from "./old-node-baseline.ts";
@@ -53,6 +54,7 @@ export function formatExemptTraffic({ peer, ...traffic }: ExemptTraffic): string
 /**
  * Returns the inbound fallback ports that are still open: those that no inbound allow rule lists. A rule
  * for all ports lists none. A deny rule closes a port only to its own peers, so it does not count here.
+ * Nor does a grant, which must not close a port to everybody else while it lasts.
  */
 export function openFallback(
   rules: readonly DecisionRule[],
@@ -62,6 +64,7 @@ export function openFallback(
     (rule) =>
       rule.direction === RuleDirection.INBOUND &&
       rule.action === RuleAction.ALLOW &&
+      !isGrantRule(rule) &&
       !isOldBaselineRule(rule),
   );
   return fallback.flatMap((entry) => {

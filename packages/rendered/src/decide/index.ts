@@ -8,15 +8,30 @@ export {
 export { markerIds, type NewPodDecision, readNewPodDecision } from "../new-pod-decision.ts";
 export { actionName, directionName, matchOf, tierName } from "../ordered-rule.ts";
 export { type QuarantineRole, quarantineRole, withQuarantineRole } from "../quarantine-role.ts";
-export { authoredIdOf, type Provenance, provenance, ruleId } from "../rule-id.ts";
+export {
+  authoredIdOf,
+  GRANT_PREFIX,
+  isGrantRule,
+  type Provenance,
+  provenance,
+  ruleId,
+} from "../rule-id.ts";
 export {
   CLUSTER_ROUTES_LEVEL,
+  DEADLINES_LEVEL,
   RECEIVER_TIER_LEVEL,
   RESET_ROUTES_LEVEL,
   SCHEMA_LEVEL,
   schemaLevelOfRules,
 } from "../schema-level.ts";
 export { type BodyRule, bodyRule, bodyRules, rulesInOrder } from "./body-rules.ts";
+export {
+  type DeadlineClock,
+  deadlineText,
+  hasEnded,
+  remainingMs,
+  type TimeBounds,
+} from "./deadlines.ts";
 export {
   appliesTo,
   compareRules,

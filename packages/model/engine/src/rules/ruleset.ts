@@ -7,7 +7,7 @@ import type {
   RulesetSpec,
 } from "@ringwall/policy";
 import { CLOSED_IN, compileRuleset, isQuarantineRule } from "@ringwall/policy";
-import { type Ordering, quarantineRole, ruleId, withQuarantineRole } from "@ringwall/rendered";
+import { type Ordering, ruleId } from "@ringwall/rendered";
 import {
   type IcmpTypes,
   icmpTypesOfPorts,
@@ -96,6 +96,7 @@ export function compileRules(spec: RulesetSpec, deps: CompileDeps): CompiledRule
 
 function compileRule(rule: PolicyRule, spec: RulesetSpec, deps: CompileDeps): CompiledRule {
   const {
+    id,
     authoredId,
     protocol,
     direction,
@@ -104,15 +105,16 @@ function compileRule(rule: PolicyRule, spec: RulesetSpec, deps: CompileDeps): Co
     order,
     interfaces = NO_NAMES,
     domains = NO_NAMES,
+    expiresUnixS = 0,
   } = rule;
   const hasTypes = protocol === Protocol.ICMP && rule.ports.length > 0;
   const types = hasTypes ? icmpTypesOfPorts(rule.ports) : NO_TYPES;
   return {
-    authored: withQuarantineRole(authoredId, quarantineRole(rule)),
+    authored: id.slice(0, id.indexOf(authoredId)) + authoredId,
     protocol,
     ports: hasTypes ? [] : rule.ports,
     ordering: rule.isOrdered
-      ? { direction, action, tier, order, interfaces, domains, ...types }
+      ? { direction, action, tier, order, interfaces, domains, expiresUnixS, ...types }
       : undefined,
     isQuarantine: rule.origin !== undefined && isQuarantineRule(spec, rule.origin.rule),
     source: deps.sources.hold(rule.peers, reachOf(rule, deps)),

@@ -8,6 +8,7 @@ import { authoredRuleId } from "../rule-id.ts";
 import { type AddFinding, joinPath } from "./add-finding.ts";
 import { checkDomains, resemblesDomain } from "./domains.ts";
 import { checkEntries } from "./entries.ts";
+import { checkExpires } from "./expires.ts";
 import { checkName, checkSelector } from "./grammar.ts";
 import { checkInterfaces } from "./interfaces.ts";
 
@@ -51,6 +52,7 @@ export function checkRuleset(
     checkRule(rule, path, known, note);
     checkDomains(authored, path, note);
     checkInterfaces(authored, `${path}.interfaces`, note);
+    checkExpires(rule, `${path}.expires`, note);
     checkRuleId(ruleset.name, authored, prefix, seenIds, note);
   }
 }

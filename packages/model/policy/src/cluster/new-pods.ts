@@ -3,6 +3,8 @@
 import { hasPositiveTerm, type SelectorTerm, selectorTerms } from "@ringwall/labels";
 import type { NewPodDecision } from "@ringwall/rendered/decide";
 import { memoize } from "@ringwall/wire";
+import { isEnded } from "../deadlines/deadline.ts";
+import { grantIdOf } from "../deadlines/grants.ts";
 import { diffLists } from "../diff-lists.ts";
 import type {
   Configuration,
@@ -201,16 +203,20 @@ function holds({ operator, values }: SelectorTerm, value: string | undefined): b
 function mayRestrict(spec: RulesetSpec): boolean {
   // A policy's rules depend on the pods: a denial of a named port appears with the port's first pod.
   if (isClusterRuleset(spec) && spec.tier !== "default") return true;
+  if (grantIdOf(spec) !== undefined) return false;
   const lists = [spec.rules, spec.outbound].filter((list) => list !== undefined);
   if (spec.tier === undefined) return !lists.every(allowsAll);
   // A pass rule can skip the rule that allows everything.
-  return lists.flat().some(({ enabled = true, action = "allow" }) => enabled && action !== "allow");
+  return lists
+    .flat()
+    .filter((rule) => !isEnded(rule))
+    .some(({ enabled = true, action = "allow" }) => enabled && action !== "allow");
 }
 
 function allowsAll(rules: readonly RuleSpec[]): boolean {
   const peers = rules
     .filter(({ enabled = true, action = "allow" }) => enabled && action === "allow")
-    .filter(({ interfaces }) => interfaces === undefined)
+    .filter(({ interfaces, expires }) => interfaces === undefined && expires === undefined)
     .filter(({ entries = [] }) => entries.some(({ protocol }) => protocol === "any"))
     .flatMap((rule) => rule.peers);
   return ["0.0.0.0/0", "::/0"].every((all) =>

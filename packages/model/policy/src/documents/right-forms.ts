@@ -24,6 +24,7 @@ export const RIGHT_FORMS: Readonly<Record<string, string>> = {
   except: "[10.20.1.0/24]",
   fallback: "true",
   format: "alertmanager",
+  expires: "2030-03-01T18:00Z",
   from: "role=web",
   hosts: "role=docker",
   id: "0b8f3c1e-5d2a-4e7b-9c64-1a2b3c4d5e6f",

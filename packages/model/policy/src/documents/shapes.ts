@@ -223,6 +223,7 @@ const RULE: Shape<WithPorts<RuleSpec>> = {
   name: text,
   description,
   enabled: boolean,
+  expires: (cursor) => cursor.paddedWord("expires")?.trim(),
   direction: paddedWord("direction"),
   action,
   peers: requiredKey(peers),

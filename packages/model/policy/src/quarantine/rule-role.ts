@@ -12,7 +12,7 @@ export function authoredQuarantineRole(
   rule: RuleSpec,
 ): QuarantineRole | undefined {
   const key = ruleset.priority === 0 ? quarantineKeyOf(ruleset) : undefined;
-  if (key === undefined || rule.action !== "deny") return undefined;
+  if (key === undefined || rule.action !== "deny" || rule.expires !== undefined) return undefined;
   const isFirst = rule === ruleset.rules?.[0] || rule === ruleset.outbound?.[0];
   if (!isFirst || rule.entries?.[0]?.protocol !== "any") return undefined;
   if (ruleset.scope[QUARANTINE_LABEL]?.includes(key)) return "self";

@@ -1,5 +1,6 @@
 import { OperatorError } from "@ringwall/basics";
 import { parseDuration } from "@ringwall/text-formats/duration";
+import { parseInstant } from "@ringwall/text-formats/instant";
 
 /** A period in Unix milliseconds. It includes `sinceMs` and ends before `untilMs`. */
 export interface TimeRange {
@@ -13,8 +14,6 @@ export const ALL_TIME: TimeRange = { sinceMs: 0, untilMs: Number.POSITIVE_INFINI
 /** Tells users which forms `parseTime` accepts. */
 export const TIME_HINT = "Write a time: 30m, 24h or 7d ago, or 2026-05-04T22:00 in UTC.";
 
-const EXACT = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d(?::\d\d(?:\.\d{1,3})?)?)(Z|[+-]\d\d:\d\d)?)?$/;
-
 /**
  * Parses a duration before `nowMs`, or an ISO 8601 date or time, into Unix milliseconds. A time
  * without an offset is in UTC, as the CLI prints it. Undefined if the text is invalid.
@@ -22,11 +21,8 @@ const EXACT = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d(?::\d\d(?:\.\d{1,3})?)?)(Z|[+
 export function parseTime(text: string, nowMs: number): number | undefined {
   const agoMs = parseDuration(text.replace(/ ago$/, ""));
   if (agoMs !== undefined) return Math.max(0, nowMs - agoMs);
-  const [, day, clock = "00:00", offset = "Z"] = EXACT.exec(text) ?? [];
-  const unixMs = Date.parse(`${day}T${clock}${offset}`);
-  if (day === undefined || Number.isNaN(unixMs)) return undefined;
-  // `Date` reads 30 February as a day in March.
-  return new Date(day).toISOString().startsWith(day) ? Math.max(0, unixMs) : undefined;
+  const instant = parseInstant(text);
+  return instant && Math.max(0, instant.unixMs);
 }
 
 /** Builds a range whose missing ends are open. Throws OperatorError `usage` if it is empty. */

@@ -17,6 +17,7 @@ export const ALERT_EVENTS = [
   "quorum-lost",
   "backup-overdue",
   "token-expiring",
+  "rule-expired",
 ] as const;
 
 export type AlertEvent = (typeof ALERT_EVENTS)[number];

@@ -21,6 +21,7 @@ import { BackupWatch } from "./backup-watch.ts";
 import { BlobStore } from "./commits/blob-store.ts";
 import { Committer } from "./commits/committer.ts";
 import { RollbackTimer } from "./commits/confirm/rollback-timer.ts";
+import { DeadlineTimer } from "./commits/deadlines/deadline-timer.ts";
 import { QuarantineNoticeWriter } from "./commits/quarantine/notice-writer.ts";
 import { QuarantineJournal } from "./commits/restore/quarantine-journal.ts";
 import { Recovery } from "./commits/restore/recovery.ts";
@@ -96,6 +97,7 @@ class Keeper implements ServiceReducer {
   readonly #checkpoints: CheckpointWriter;
   readonly #collector: GarbageCollector;
   readonly #confirmWatch: RollbackTimer;
+  readonly #deadlines: DeadlineTimer;
   readonly #recovery: Recovery;
   readonly #quarantineNotice: QuarantineNoticeWriter;
   readonly #backups: BackupWatch;
@@ -174,6 +176,8 @@ class Keeper implements ServiceReducer {
       () => recovery.timed,
     );
     this.#confirmWatch = timer;
+    const hasWrongClock = () => env.infrastructure?.().hasWrongClock === true;
+    this.#deadlines = new DeadlineTimer({ context, head, committer, hasWrongClock });
     const parts = { blobs, admission, fleet, content, committer, held, head, recovery, timer };
     this.#operations = keeperOperations(context, parts);
     this.#quarantineNotice = new QuarantineNoticeWriter(context);
@@ -231,6 +235,7 @@ class Keeper implements ServiceReducer {
         this.#collector.start();
         this.#checkpoints.start();
         this.#confirmWatch.start();
+        this.#deadlines.start();
         this.#recovery.start();
         this.#backups.start();
         this.#alerts?.initMetrics();
@@ -287,6 +292,7 @@ class Keeper implements ServiceReducer {
     this.#head.refresh();
     this.#held.evaluate();
     this.#recovery.update();
+    this.#deadlines.update();
     const caughtUp = this.#isCaughtUp;
     const serves = caughtUp && this.#held.isClear;
     if (serves && this.#slots.owned.has(WRITER_SLOT)) this.#writer.start();

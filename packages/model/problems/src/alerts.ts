@@ -48,6 +48,7 @@ export const ALERTS: Readonly<Record<EventName, AlertType>> = {
   "route-share-refused": { title: "Route refuses a share", severity: "warning", listsIds: true },
   "server-unhealthy": { title: "Server unhealthy", severity: "critical" },
   "quorum-lost": { title: "Quorum lost", severity: "critical" },
+  "rule-expired": { title: "Expired", severity: "info", isOneOff: true },
   test: { title: "Test notification", severity: "info", isOneOff: true },
 };
 

@@ -11,6 +11,8 @@ interface Facts {
   readonly offline?: readonly string[];
   readonly drift?: Readonly<Record<string, bigint>>;
   readonly rollback?: string;
+  /** The ids of commits, each of which ends the rule of that name. */
+  readonly ends?: readonly string[];
 }
 
 /** An evaluator and its state, on a virtual clock. */
@@ -24,13 +26,14 @@ class Sender {
   }
 
   /** Observes the same facts for some seconds, and returns the notifications that this queues. */
-  run(seconds: number, { offline = [], drift = {}, rollback }: Facts = {}) {
+  run(seconds: number, { offline = [], drift = {}, rollback, ends = [] }: Facts = {}) {
     const observation = {
       conditions: new Map([
         ["host-offline", new Map(offline.map((id) => [id, "silent"]))],
       ] as const),
       driftCounts: new Map(Object.entries(drift)),
       rollback: rollback === undefined ? undefined : { commit: rollback, detail: "<!all> @here" },
+      endingCommits: ends.map((id) => ({ id, endings: [{ id, text: `${id} ended` }] })),
     };
     for (let passed = 0; passed < seconds; passed += 2) {
       this.#nowMs += 2000;
@@ -132,9 +135,37 @@ describe("the alert evaluator", () => {
     expect(sent).toMatchObject([{ event: "commit-rolled-back" }]);
     expect(sent[0].text).not.toMatch(/[<@]/);
   });
+
+  it("reports each rule's end once, also after a restart, and no old ones after a restore", () => {
+    const sender = new Sender();
+    expect(sender.run(2, { ends: ["old"] })).toEqual([]);
+    sender.restart();
+    expect(sender.run(20, { ends: ["old", "a", "b"] })).toMatchObject([
+      { event: "rule-expired", text: "[Ringwall prod] Expired: a ended; b ended" },
+    ]);
+    expect(sender.run(20, { ends: ["old", "c"] })).toMatchObject([{ subjects: [{ id: "c" }] }]);
+  });
+
+  it("pages nobody for a rule's end, unless the sink lists that event", () => {
+    const sender = new Sender();
+    const pager = { url: "secret:key", format: "pagerduty" } as const;
+    const asks = { ...pager, name: "asks", events: ["rule-expired"] };
+    setSinks(sender.state, [OPS, { ...pager, name: "pager" }, asks]);
+    sender.run(2);
+    expect(sender.run(2, { ends: ["a"] })).toMatchObject([{ sinks: ["ops", "asks"] }]);
+  });
 });
 
 describe("the alert queue", () => {
+  it("keeps an alert, however many rules end while its sink is down", () => {
+    const { state } = new Sender();
+    enqueue(state, '{"event":"held"}', ["ops"], 0);
+    for (let at = 0; at < 2 * MAX_QUEUED; at++)
+      enqueue(state, '{"event":"rule-expired"}', ["ops"], 0);
+    expect(state.queue).toHaveLength(MAX_QUEUED);
+    expect(state.queue[0]?.body).toContain("held");
+  });
+
   it("uses a limited number of sinks, and reports if there are more", () => {
     const { state } = new Sender();
     const sinks = Array.from({ length: 2000 }, (_, index) => ({ ...OPS, name: `sink-${index}` }));

@@ -1,6 +1,7 @@
 import { createHash } from "node:crypto";
 import { create } from "@bufbuild/protobuf";
 import { StallTracker } from "@ringwall/actor";
+import type { CommitEntry } from "@ringwall/streams";
 import {
   type AlertEvent,
   type AlertState,
@@ -31,6 +32,8 @@ export interface Observation {
   readonly driftCounts: ReadonlyMap<string, bigint>;
   /** The last automatic rollback. */
   readonly rollback: { readonly commit: string; readonly detail: string } | undefined;
+  /** The commits that record the ends of rules, in order. */
+  readonly endingCommits: readonly Pick<CommitEntry, "id" | "endings">[];
 }
 
 interface Sighting {
@@ -64,7 +67,7 @@ export class AlertEvaluator {
   /** Updates `state` with one observation. */
   evaluate(
     state: AlertState,
-    { conditions, driftCounts, rollback }: Observation,
+    { conditions, driftCounts, rollback, endingCommits }: Observation,
     clock: { readonly wallMs: number; readonly monotonicMs: number },
   ): void {
     this.#wallMs = Math.trunc(clock.wallMs);
@@ -76,6 +79,7 @@ export class AlertEvaluator {
       state.hasBaseline = true;
       state.driftCounts = Object.fromEntries([...driftCounts].filter(([, count]) => count > 0n));
       state.rollbackCommit = rollback?.commit ?? "";
+      state.endingsCommit = endingCommits.at(-1)?.id ?? "";
     }
     for (const [event, subjects] of conditions) {
       this.#evaluateCondition(state, event, this.#debounce(event, subjects));
@@ -85,6 +89,18 @@ export class AlertEvaluator {
       state.rollbackCommit = rollback.commit;
       this.#reportOnce(state, "commit-rolled-back", new Map([["commit", rollback.detail]]));
     }
+    this.#evaluateEndings(state, endingCommits);
+  }
+
+  /** A restore may have lost the commit that was reported last. Then only the latest counts as news. */
+  #evaluateEndings(state: AlertState, commits: Observation["endingCommits"]): void {
+    const last = commits.at(-1);
+    if (last === undefined || last.id === state.endingsCommit) return;
+    const at = commits.findLastIndex(({ id }) => id === state.endingsCommit);
+    const news = at < 0 && state.endingsCommit !== "" ? [last] : commits.slice(at + 1);
+    state.endingsCommit = last.id;
+    const endings = news.flatMap(({ endings }) => endings);
+    this.#reportOnce(state, "rule-expired", new Map(endings.map(({ id, text }) => [id, text])));
   }
 
   /** Returns the subjects that have lasted for the delay, until they have been absent long enough. */

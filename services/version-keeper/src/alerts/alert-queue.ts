@@ -1,12 +1,15 @@
 import { create } from "@bufbuild/protobuf";
 import type { AlertSinkSpec } from "@ringwall/policy";
+import { ALERTS, type EventName } from "@ringwall/problems";
 import {
+  type AlertEvent,
   type AlertState,
   type QueuedAlert,
   QueuedAlertSchema,
   StoredAlertSinkSchema,
 } from "@ringwall/wire";
 import { decodeDestination, encodeDestination } from "./destination.ts";
+import type { NotificationBody } from "./notification.ts";
 
 /** The work of each round grows with the square of this number, on the thread that delivers policies. */
 export const MAX_SINKS = 100;
@@ -42,10 +45,12 @@ export function setSinks(state: AlertState, all: readonly AlertSinkSpec[]): stri
   return all.length > MAX_SINKS ? `only ${MAX_SINKS} of the ${all.length} sinks are used` : "";
 }
 
-/** Returns the names of the sinks that subscribe to an event. */
-export function subscribers(state: AlertState, event: string): string[] {
+/** Returns the names of the sinks that subscribe to an event. Nobody is paged for mere news, unless they ask. */
+export function subscribers(state: AlertState, event: AlertEvent): string[] {
+  const isDefault = (url: string) =>
+    !isNews(event) || decodeDestination(url).format !== "pagerduty";
   return state.sinks
-    .filter(({ events }) => events.length === 0 || events.includes(event))
+    .filter(({ events, url }) => (events.length === 0 ? isDefault(url) : events.includes(event)))
     .map(({ name }) => name);
 }
 
@@ -62,17 +67,27 @@ export function dequeue(state: AlertState, queued: QueuedAlert, sink: string): v
   state.queue = state.queue.filter(({ sinks }) => sinks.length > 0);
 }
 
-/** Drops the oldest notifications that exceed the queue's limits, and counts them by sink. */
+/** Drops the notifications that exceed the queue's limits, and counts them by sink. Mere news goes first, then the oldest. */
 export function trimQueue(state: AlertState, nowMs: number): void {
   const { queue } = state;
   let length = queue.reduce((sum, { body }) => sum + body.length, 0);
   for (let oldest = queue[0]; oldest !== undefined; oldest = queue[0]) {
     const isExpired = nowMs - Number(oldest.queuedUnixMs) > MAX_AGE_MS;
     if (!isExpired && queue.length <= MAX_QUEUED && length <= MAX_QUEUED_LENGTH) return;
-    queue.shift();
-    length -= oldest.body.length;
+    const news = isExpired ? undefined : queue.find(({ body }) => isNews(eventOf(body)));
+    const dropped = news ?? oldest;
+    queue.splice(queue.indexOf(dropped), 1);
+    length -= dropped.body.length;
     for (const sink of state.sinks) {
-      if (oldest.sinks.includes(sink.name)) sink.dropped += 1;
+      if (dropped.sinks.includes(sink.name)) sink.dropped += 1;
     }
   }
+}
+
+function eventOf(body: string): EventName {
+  return (JSON.parse(body) as NotificationBody).event;
+}
+
+function isNews(event: EventName): boolean {
+  return event !== "test" && ALERTS[event]?.severity === "info";
 }

@@ -56,6 +56,7 @@ export function* observe(deps: ObserverDeps, fleet: FleetObserver): Task<Observa
     conditions: new Map(events.map((event) => [event, alertSubjects(event, problems)])),
     driftCounts: new Map(agents.map(({ workload, driftCount }) => [workload, driftCount])),
     rollback: lastRollback(config.log),
+    endingCommits: config.log.endingCommits,
   };
 }
 

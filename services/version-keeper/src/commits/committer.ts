@@ -305,6 +305,7 @@ export class Committer {
     commit.suspends = fromHex(proposal.suspends ?? "");
     commit.keepsDeadline = fromHex(proposal.keepsDeadline ?? "");
     commit.forgetsMachine = proposal.forgetsMachine ?? "";
+    commit.endings = proposal.endings ?? [];
     commit.claimedAuthor = claimedAuthor;
     commit.scope = sender?.scope?.selector ?? "";
     commit.override = hasErrors(guarded) ? request.override : validated.override;

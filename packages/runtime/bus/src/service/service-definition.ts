@@ -26,6 +26,8 @@ export interface InfrastructureHealth {
   /** One message for each stream that refuses writes. */
   readonly refusedWrites: readonly string[];
   readonly expiries: readonly Expiry[];
+  /** True if most other instances of the service agree on another time. */
+  readonly hasWrongClock?: boolean;
   /** Set only for the service that watches the servers of a cluster. */
   readonly servers?: ServerReport | undefined;
 }

@@ -347,6 +347,7 @@ class Service<Own extends object> implements RunningService {
         storeWarnings: store.warnings,
         refusedWrites: store.problems,
         expiries: this.#expiry.latest,
+        hasWrongClock: Boolean(this.#clock?.problem),
         servers: this.#servers?.report,
       }),
     });

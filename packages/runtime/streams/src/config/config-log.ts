@@ -5,6 +5,7 @@ import {
   type CommitPlace,
   CommitPlaceSchema,
   type ConfigCommit,
+  type Ending,
   type Inputs,
   toHex,
 } from "@ringwall/wire";
@@ -45,6 +46,8 @@ export interface CommitEntry {
   readonly appliesFiles: boolean;
   /** The disposable host whose documents the commit removed; empty for other commits. */
   readonly forgetsMachine: string;
+  /** The rules and grants whose end at their deadlines the commit records. */
+  readonly endings: readonly Ending[];
   /** The selector of the author's scope; empty if there was none. */
   readonly scope: string;
   /** For a rollback, the id of the commit that it restores, which is empty if there was none. */
@@ -95,6 +98,8 @@ const NO_CHANGE: TreeChange = { puts: [], deletes: [] };
 export class ConfigLog {
   readonly tree = new LiveTree();
   readonly commits: CommitEntry[] = [];
+  /** Those of `commits` that have endings. */
+  readonly endingCommits: CommitEntry[] = [];
   /** In order. Retained only together with the commits. */
   readonly settlements: Settlement[] = [];
   readonly #retention: Retention;
@@ -300,12 +305,14 @@ export class ConfigLog {
       gitRoot: commit.gitRoot,
       appliesFiles: commit.appliesFiles,
       forgetsMachine: commit.forgetsMachine,
+      endings: commit.endings,
       scope: commit.scope,
       restores: this.#restoredBy(commit),
     };
     this.tree.apply(change);
     this.#head = entry;
     if (this.#retention === "commits") this.commits.push(entry);
+    if (this.#retention === "commits" && entry.endings.length > 0) this.endingCommits.push(entry);
     this.#commitsBySequence.set(sequence, { id: entry.id, storedUnixMs: stored.timeUnixMs });
     this.#updateUnconfirmed(commit, entry, stored);
     const generation = this.#generation;

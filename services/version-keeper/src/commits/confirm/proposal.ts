@@ -3,7 +3,14 @@ import type { Sender, Task } from "@ringwall/actor";
 import { ApiFailure } from "@ringwall/bus";
 import type { Configuration } from "@ringwall/policy";
 import { type ConfigLog, encodeChange, layerName, type UnconfirmedCommit } from "@ringwall/streams";
-import { type CommitRequest, CommitRequestSchema, fromHex, Layer, toHex } from "@ringwall/wire";
+import {
+  type CommitRequest,
+  CommitRequestSchema,
+  type Ending,
+  fromHex,
+  Layer,
+  toHex,
+} from "@ringwall/wire";
 import { abbreviate } from "../abbreviate.ts";
 import type { QuarantineDeps } from "../quarantine/head-documents.ts";
 import { planRollback, readRollbackBase } from "../quarantine/plan-rollback.ts";
@@ -30,6 +37,8 @@ export interface Proposal {
   readonly repeatsQuarantines?: boolean;
   /** The disposable host whose documents this commit removes. */
   readonly forgetsMachine?: string;
+  /** The rules and grants whose deadlines have passed. */
+  readonly endings?: Ending[];
   /** True if the commit is part of accepting a state, so that it is made while that is held. */
   readonly ignoresHold?: boolean;
 }

@@ -14,7 +14,7 @@ import type { Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file ringwall/v1/config.proto.
  */
 export const file_ringwall_v1_config: GenFile = /*@__PURE__*/
-  fileDesc("ChhyaW5nd2FsbC92MS9jb25maWcucHJvdG8SC3Jpbmd3YWxsLnYxIncKDENvbmZpZ1JlY29yZBIrCgZjb21taXQYASABKAsyGS5yaW5nd2FsbC52MS5Db25maWdDb21taXRIABIwCgxhY2NlcHRfc3RhdGUYAiABKAsyGC5yaW5nd2FsbC52MS5BY2NlcHRTdGF0ZUgAQggKBnJlY29yZCLsBAoMQ29uZmlnQ29tbWl0EgoKAmlkGAEgASgMEg4KBnBhcmVudBgCIAEoDBIOCgZhdXRob3IYAyABKAkSDwoHbWVzc2FnZRgEIAEoCRIUCgx0aW1lX3VuaXhfbXMYBSABKAQSIgoEcHV0cxgGIAMoCzIULnJpbmd3YWxsLnYxLkZpbGVQdXQSKAoHZGVsZXRlcxgHIAMoCzIXLnJpbmd3YWxsLnYxLkZpbGVEZWxldGUSFAoMY2hhbmdlc19ibG9iGAggASgMEhUKDWxlZGdlcl9zaGEyNTYYCSABKAwSEwoLdHJlZV9zaGEyNTYYCiABKAwSEgoKZ2VuZXJhdGlvbhgLIAEoBBITCgtlbnZpcm9ubWVudBgMIAEoCRIPCgd3ZWFrZW5zGA0gAygJEhAKCHJldmlzaW9uGA4gASgJEhkKEWNvbmZpcm1fd2l0aGluX21zGA8gASgEEhAKCGNvbmZpcm1zGBAgASgMEhIKCnRha2VzX2JhY2sYESABKAwSEAoIb3ZlcnJpZGUYEiABKAkSFgoOY2xhaW1lZF9hdXRob3IYEyABKAkSEAoIc3VzcGVuZHMYFCABKAwSFgoOa2VlcHNfZGVhZGxpbmUYFSABKAwSDAoEcmVwbxgWIAEoCRITCgtmb3JtZXJfcmVwbxgXIAEoCRIQCghyZXN0b3JlcxgYIAEoDBISCgpyZXF1ZXN0X2lkGBkgASgMEg0KBXNjb3BlGBogASgJEhAKCGdpdF9yb290GBsgASgJEhUKDWFwcGxpZXNfZmlsZXMYHCABKAgSFwoPZm9yZ2V0c19tYWNoaW5lGB0gASgJIloKCkNoYW5nZUxpc3QSIgoEcHV0cxgBIAMoCzIULnJpbmd3YWxsLnYxLkZpbGVQdXQSKAoHZGVsZXRlcxgCIAMoCzIXLnJpbmd3YWxsLnYxLkZpbGVEZWxldGUiWAoHRmlsZVB1dBIhCgVsYXllchgBIAEoDjISLnJpbmd3YWxsLnYxLkxheWVyEgwKBHBhdGgYAiABKAkSDgoGc2hhMjU2GAMgASgMEgwKBHNpemUYBCABKAQiPQoKRmlsZURlbGV0ZRIhCgVsYXllchgBIAEoDjISLnJpbmd3YWxsLnYxLkxheWVyEgwKBHBhdGgYAiABKAkikAEKC0FjY2VwdFN0YXRlEhIKCmdlbmVyYXRpb24YASABKAQSLwoJb3ZlcnJ1bGVkGAIgAygLMhwucmluZ3dhbGwudjEuT3ZlcnJ1bGVkQ29tbWl0Eg4KBmF1dGhvchgDIAEoCRIUCgx0aW1lX3VuaXhfbXMYBCABKAQSFgoOY2xhaW1lZF9hdXRob3IYBSABKAkiUQoPT3ZlcnJ1bGVkQ29tbWl0EhIKCmdlbmVyYXRpb24YASABKAQSFwoPY29uZmlnX3NlcXVlbmNlGAIgASgEEhEKCWNvbW1pdF9pZBgDIAEoDCKrAQoQUXVhcmFudGluZU5vdGljZRITCgtxdWFyYW50aW5lZBgBIAMoCRJLChByZWxlYXNlZF91bml4X21zGAIgAygLMjEucmluZ3dhbGwudjEuUXVhcmFudGluZU5vdGljZS5SZWxlYXNlZFVuaXhNc0VudHJ5GjUKE1JlbGVhc2VkVW5peE1zRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgEOgI4ASJjCgdGaW5kaW5nEgwKBGZpbGUYASABKAkSDAoEbGluZRgCIAEoDRIMCgRwYXRoGAMgASgJEgwKBHJ1bGUYBCABKAkSDwoHbWVzc2FnZRgFIAEoCRIPCgd3YXJuaW5nGAYgASgIIkwKDlB1dEJsb2JSZXF1ZXN0Eg4KBnNoYTI1NhgBIAEoDBINCgVpbmRleBgCIAEoDRINCgVjb3VudBgDIAEoDRIMCgRkYXRhGAQgASgMIjcKD1B1dEJsb2JSZXNwb25zZRIkCgVlcnJvchgBIAEoCzIVLnJpbmd3YWxsLnYxLkFwaUVycm9yIi8KDkdldEJsb2JSZXF1ZXN0Eg4KBnNoYTI1NhgBIAEoDBINCgVpbmRleBgCIAEoDSJUCg9HZXRCbG9iUmVzcG9uc2USJAoFZXJyb3IYASABKAsyFS5yaW5nd2FsbC52MS5BcGlFcnJvchINCgVjb3VudBgCIAEoDRIMCgRkYXRhGAMgASgMIoMECg1Db21taXRSZXF1ZXN0EhcKD2V4cGVjdGVkX3BhcmVudBgBIAEoDBIOCgZhdXRob3IYAiABKAkSDwoHbWVzc2FnZRgDIAEoCRIiCgRwdXRzGAQgAygLMhQucmluZ3dhbGwudjEuRmlsZVB1dBIoCgdkZWxldGVzGAUgAygLMhcucmluZ3dhbGwudjEuRmlsZURlbGV0ZRIVCg1sZWRnZXJfc2hhMjU2GAYgASgMEhMKC2Vudmlyb25tZW50GAcgASgJEg8KB2RyeV9ydW4YCCABKAgSFAoMY2hhbmdlc19ibG9iGAkgASgMEg8KB3dlYWtlbnMYCiADKAkSEAoIcmV2aXNpb24YCyABKAkSGQoRY29uZmlybV93aXRoaW5fbXMYDCABKAQSEAoIY29uZmlybXMYDSABKAwSEAoIb3ZlcnJpZGUYDiABKAkSGAoQa2VlcF9xdWFyYW50aW5lcxgPIAEoCBIPCgdyZWplY3RzGBAgASgMEgwKBHJlcG8YESABKAkSEwoLZm9ybWVyX3JlcG8YEiABKAkSEAoIcmVzdG9yZXMYEyABKAwSEgoKcmVxdWVzdF9pZBgUIAEoDBIQCghnaXRfcm9vdBgVIAEoCRIVCg1hcHBsaWVzX2ZpbGVzGBYgASgIEhgKEG92ZXJ3cml0ZXNfZWRpdHMYFyABKAgipgIKDkNvbW1pdFJlc3BvbnNlEi8KCGFjY2VwdGVkGAEgASgLMhsucmluZ3dhbGwudjEuQ29tbWl0QWNjZXB0ZWRIABIvCghjb25mbGljdBgCIAEoCzIbLnJpbmd3YWxsLnYxLkNvbW1pdENvbmZsaWN0SAASLwoIcmVqZWN0ZWQYAyABKAsyGy5yaW5nd2FsbC52MS5Db21taXRSZWplY3RlZEgAEiYKBWVycm9yGAQgASgLMhUucmluZ3dhbGwudjEuQXBpRXJyb3JIABImCgh3YXJuaW5ncxgFIAMoCzIULnJpbmd3YWxsLnYxLkZpbmRpbmcSEwoLcXVhcmFudGluZXMYBiADKAkSEgoKdW5lbmZvcmNlZBgHIAMoCUIICgZyZXN1bHQiZAoOQ29tbWl0QWNjZXB0ZWQSIwoGaW5wdXRzGAEgASgLMhMucmluZ3dhbGwudjEuSW5wdXRzEhEKCXVuY2hhbmdlZBgCIAEoCBIaChJjb25maXJtX2J5X3VuaXhfbXMYAyABKAQiVAoOQ29tbWl0Q29uZmxpY3QSKAoEaGVhZBgBIAEoCzIaLnJpbmd3YWxsLnYxLkNvbW1pdFN1bW1hcnkSGAoQaXNfb3RoZXJfcmVxdWVzdBgCIAEoCCI4Cg5Db21taXRSZWplY3RlZBImCghmaW5kaW5ncxgBIAMoCzIULnJpbmd3YWxsLnYxLkZpbmRpbmciyQIKDUNvbW1pdFN1bW1hcnkSIwoGaW5wdXRzGAEgASgLMhMucmluZ3dhbGwudjEuSW5wdXRzEg4KBmF1dGhvchgCIAEoCRIPCgdtZXNzYWdlGAMgASgJEhQKDHRpbWVfdW5peF9tcxgEIAEoBBIMCgRwdXRzGAUgASgNEg8KB2RlbGV0ZXMYBiABKA0SDwoHd2Vha2VucxgHIAEoDRIQCghyZXZpc2lvbhgIIAEoCRIaChJjb25maXJtX2J5X3VuaXhfbXMYCSABKAQSEAoIb3ZlcnJpZGUYCiABKAkSFgoOY2xhaW1lZF9hdXRob3IYCyABKAkSDAoEcmVwbxgMIAEoCRITCgtpc19yb2xsYmFjaxgNIAEoCBIQCghyZXN0b3JlcxgOIAEoDBINCgVzY29wZRgPIAEoCRIQCghnaXRfcm9vdBgQIAEoCSJfCg1XYWl0aW5nQ29tbWl0EioKBmNvbW1pdBgBIAEoCzIaLnJpbmd3YWxsLnYxLkNvbW1pdFN1bW1hcnkSDwoHcHJvYmxlbRgCIAEoCRIRCglzdXNwZW5kZWQYAyABKAgizAEKDkdldFRyZWVSZXF1ZXN0EhEKCWNvbW1pdF9pZBgBIAEoDBINCgVhZnRlchgCIAEoCRINCgVsaW1pdBgDIAEoDRIWCg5jb3VudF9wcmVmaXhlcxgEIAMoCRIUCgx3aXRoX2FwcGxpZXMYBSABKAgSFgoObGFzdF9jaGFuZ2Vfb2YYBiABKAkSJwoGb3duZXJzGAcgASgLMhcucmluZ3dhbGwudjEuT3duZXJRdWVyeRIaChJwYXJzZWRfZm9yX3JlbGVhc2UYCCABKAkiMQoKT3duZXJRdWVyeRINCgVhZnRlchgBIAEoCRIUCgx3aXRoX2RlbGV0ZWQYAiABKAgiTgoNRG9jdW1lbnRPd25lchIMCgRwYXRoGAEgASgJEgwKBHJlcG8YAiABKAkSDQoFc2NvcGUYAyABKAkSEgoKaXNfZGVsZXRlZBgEIAEoCCLfAwoPR2V0VHJlZVJlc3BvbnNlEiQKBWVycm9yGAEgASgLMhUucmluZ3dhbGwudjEuQXBpRXJyb3ISKgoGY29tbWl0GAIgASgLMhoucmluZ3dhbGwudjEuQ29tbWl0U3VtbWFyeRITCgtlbnZpcm9ubWVudBgDIAEoCRIjCgVmaWxlcxgEIAMoCzIULnJpbmd3YWxsLnYxLkZpbGVQdXQSDAoEbW9yZRgFIAEoCBIVCg1sZWRnZXJfc2hhMjU2GAYgASgMEisKB3dhaXRpbmcYByABKAsyGi5yaW5nd2FsbC52MS5XYWl0aW5nQ29tbWl0Eg4KBmNvdW50cxgIIAMoDRInCgdhcHBsaWVzGAkgAygLMhYucmluZ3dhbGwudjEuUmVwb0FwcGx5Ei8KC2xhc3RfY2hhbmdlGAogASgLMhoucmluZ3dhbGwudjEuQ29tbWl0U3VtbWFyeRIqCgZvd25lcnMYCyADKAsyGi5yaW5nd2FsbC52MS5Eb2N1bWVudE93bmVyEhMKC21vcmVfb3duZXJzGAwgASgIEhAKCGd1YXJkX21zGA0gASgEEhcKD2d1YXJkX2lzX3N0cmljdBgOIAEoCBIYChBwYXJzZWRfZG9jdW1lbnRzGA8gAygJIk4KCVJlcG9BcHBseRIqCgZjb21taXQYASABKAsyGi5yaW5nd2FsbC52MS5Db21taXRTdW1tYXJ5EhUKDWxlZGdlcl9zaGEyNTYYAiABKAwiPAoSTGlzdENvbW1pdHNSZXF1ZXN0EhcKD2JlZm9yZV9zZXF1ZW5jZRgBIAEoBBINCgVsaW1pdBgCIAEoDSJ2ChNMaXN0Q29tbWl0c1Jlc3BvbnNlEiQKBWVycm9yGAEgASgLMhUucmluZ3dhbGwudjEuQXBpRXJyb3ISKwoHY29tbWl0cxgCIAMoCzIaLnJpbmd3YWxsLnYxLkNvbW1pdFN1bW1hcnkSDAoEbW9yZRgDIAEoCCJXChJBY2NlcHRTdGF0ZVJlcXVlc3QSDgoGZXhwZWN0GAEgASgEEg4KBmF1dGhvchgCIAEoCRIhCgRoZWxkGAMgAygLMhMucmluZ3dhbGwudjEuSW5wdXRzIpEBChNBY2NlcHRTdGF0ZVJlc3BvbnNlEiQKBWVycm9yGAEgASgLMhUucmluZ3dhbGwudjEuQXBpRXJyb3ISIwoGaW5wdXRzGAIgASgLMhMucmluZ3dhbGwudjEuSW5wdXRzEhMKC3F1YXJhbnRpbmVkGAMgAygJEhoKEmNvbmZpcm1lZF9zZXF1ZW5jZRgEIAEoBCJACghBcGlFcnJvchIMCgRjb2RlGAEgASgJEg8KB21lc3NhZ2UYAiABKAkSFQoNaXNfc3RvcmVfZnVsbBgDIAEoCCLPAQoQQ29uZmlnQ2hlY2twb2ludBIeChZzdHJlYW1fY3JlYXRlZF91bml4X25zGAIgASgEEhgKEGNvdmVyZWRfc2VxdWVuY2UYAyABKAQSIwoGaW5wdXRzGAQgASgLMhMucmluZ3dhbGwudjEuSW5wdXRzEhQKDHRvdGFsX2RpZ2VzdBgHIAEoDBIgChhyZWdpc3RyeV9jcmVhdGVkX3VuaXhfbnMYCSABKAQSDwoHY29tbWl0cxgLIAEoBBITCgt0cmVlX3NoYTI1NhgMIAEoDCI8ChJUcmFjZUNvbW1pdFJlcXVlc3QSFwoPY29uZmlnX3NlcXVlbmNlGAEgASgEEg0KBWFmdGVyGAIgASgJIqMCChNUcmFjZUNvbW1pdFJlc3BvbnNlEiQKBWVycm9yGAEgASgLMhUucmluZ3dhbGwudjEuQXBpRXJyb3ISEQoJY29tbWl0X2lkGAIgASgMEg4KBmF1dGhvchgDIAEoCRIPCgdtZXNzYWdlGAQgASgJEhYKDnN0b3JlZF91bml4X21zGAUgASgEEi0KCXdvcmtsb2FkcxgHIAMoCzIaLnJpbmd3YWxsLnYxLldvcmtsb2FkVHJhY2USDAoEbW9yZRgIIAEoCBIWCg5jbGFpbWVkX2F1dGhvchgJIAEoCRIYChByZW5kZXJlZF91bml4X21zGAogASgEEhkKEXZlcnNpb25lZF91bml4X21zGAsgASgESgQIBhAHUgpwYXJ0aXRpb25zIkgKDVdvcmtsb2FkVHJhY2USEAoId29ya2xvYWQYASABKAkSFAoMZnJvbV92ZXJzaW9uGAIgASgEEg8KB3ZlcnNpb24YAyABKAQiRwoRRm9yZ2V0SG9zdFJlcXVlc3QSEQoJd29ya2xvYWRzGAEgAygJEg8KB21hY2hpbmUYAiABKAkSDgoGYXV0aG9yGAMgASgJIm4KEkZvcmdldEhvc3RSZXNwb25zZRIkCgVlcnJvchgBIAEoCzIVLnJpbmd3YWxsLnYxLkFwaUVycm9yEjIKCWRvY3VtZW50cxgCIAEoCzIfLnJpbmd3YWxsLnYxLkZvcmdvdHRlbkRvY3VtZW50cyI3ChJGb3Jnb3R0ZW5Eb2N1bWVudHMSDwoHcmVtb3ZlZBgBIAMoCRIQCghkZWNsYXJlZBgCIAMoCSI2ChFSZWNhbGxIb3N0UmVxdWVzdBIQCgh3b3JrbG9hZBgBIAEoCRIPCgdtYWNoaW5lGAIgASgJIjoKElJlY2FsbEhvc3RSZXNwb25zZRIkCgVlcnJvchgBIAEoCzIVLnJpbmd3YWxsLnYxLkFwaUVycm9yKkUKBUxheWVyEhUKEUxBWUVSX1VOU1BFQ0lGSUVEEAASDgoKTEFZRVJfQ09SRRABEhUKEUxBWUVSX0VOVklST05NRU5UEAJiBnByb3RvMw", [file_ringwall_v1_inputs]);
+  fileDesc("ChhyaW5nd2FsbC92MS9jb25maWcucHJvdG8SC3Jpbmd3YWxsLnYxIncKDENvbmZpZ1JlY29yZBIrCgZjb21taXQYASABKAsyGS5yaW5nd2FsbC52MS5Db25maWdDb21taXRIABIwCgxhY2NlcHRfc3RhdGUYAiABKAsyGC5yaW5nd2FsbC52MS5BY2NlcHRTdGF0ZUgAQggKBnJlY29yZCKSBQoMQ29uZmlnQ29tbWl0EgoKAmlkGAEgASgMEg4KBnBhcmVudBgCIAEoDBIOCgZhdXRob3IYAyABKAkSDwoHbWVzc2FnZRgEIAEoCRIUCgx0aW1lX3VuaXhfbXMYBSABKAQSIgoEcHV0cxgGIAMoCzIULnJpbmd3YWxsLnYxLkZpbGVQdXQSKAoHZGVsZXRlcxgHIAMoCzIXLnJpbmd3YWxsLnYxLkZpbGVEZWxldGUSFAoMY2hhbmdlc19ibG9iGAggASgMEhUKDWxlZGdlcl9zaGEyNTYYCSABKAwSEwoLdHJlZV9zaGEyNTYYCiABKAwSEgoKZ2VuZXJhdGlvbhgLIAEoBBITCgtlbnZpcm9ubWVudBgMIAEoCRIPCgd3ZWFrZW5zGA0gAygJEhAKCHJldmlzaW9uGA4gASgJEhkKEWNvbmZpcm1fd2l0aGluX21zGA8gASgEEhAKCGNvbmZpcm1zGBAgASgMEhIKCnRha2VzX2JhY2sYESABKAwSEAoIb3ZlcnJpZGUYEiABKAkSFgoOY2xhaW1lZF9hdXRob3IYEyABKAkSEAoIc3VzcGVuZHMYFCABKAwSFgoOa2VlcHNfZGVhZGxpbmUYFSABKAwSDAoEcmVwbxgWIAEoCRITCgtmb3JtZXJfcmVwbxgXIAEoCRIQCghyZXN0b3JlcxgYIAEoDBISCgpyZXF1ZXN0X2lkGBkgASgMEg0KBXNjb3BlGBogASgJEhAKCGdpdF9yb290GBsgASgJEhUKDWFwcGxpZXNfZmlsZXMYHCABKAgSFwoPZm9yZ2V0c19tYWNoaW5lGB0gASgJEiQKB2VuZGluZ3MYHiADKAsyEy5yaW5nd2FsbC52MS5FbmRpbmciIgoGRW5kaW5nEgoKAmlkGAEgASgJEgwKBHRleHQYAiABKAkiWgoKQ2hhbmdlTGlzdBIiCgRwdXRzGAEgAygLMhQucmluZ3dhbGwudjEuRmlsZVB1dBIoCgdkZWxldGVzGAIgAygLMhcucmluZ3dhbGwudjEuRmlsZURlbGV0ZSJYCgdGaWxlUHV0EiEKBWxheWVyGAEgASgOMhIucmluZ3dhbGwudjEuTGF5ZXISDAoEcGF0aBgCIAEoCRIOCgZzaGEyNTYYAyABKAwSDAoEc2l6ZRgEIAEoBCI9CgpGaWxlRGVsZXRlEiEKBWxheWVyGAEgASgOMhIucmluZ3dhbGwudjEuTGF5ZXISDAoEcGF0aBgCIAEoCSKQAQoLQWNjZXB0U3RhdGUSEgoKZ2VuZXJhdGlvbhgBIAEoBBIvCglvdmVycnVsZWQYAiADKAsyHC5yaW5nd2FsbC52MS5PdmVycnVsZWRDb21taXQSDgoGYXV0aG9yGAMgASgJEhQKDHRpbWVfdW5peF9tcxgEIAEoBBIWCg5jbGFpbWVkX2F1dGhvchgFIAEoCSJRCg9PdmVycnVsZWRDb21taXQSEgoKZ2VuZXJhdGlvbhgBIAEoBBIXCg9jb25maWdfc2VxdWVuY2UYAiABKAQSEQoJY29tbWl0X2lkGAMgASgMIqsBChBRdWFyYW50aW5lTm90aWNlEhMKC3F1YXJhbnRpbmVkGAEgAygJEksKEHJlbGVhc2VkX3VuaXhfbXMYAiADKAsyMS5yaW5nd2FsbC52MS5RdWFyYW50aW5lTm90aWNlLlJlbGVhc2VkVW5peE1zRW50cnkaNQoTUmVsZWFzZWRVbml4TXNFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAQ6AjgBImMKB0ZpbmRpbmcSDAoEZmlsZRgBIAEoCRIMCgRsaW5lGAIgASgNEgwKBHBhdGgYAyABKAkSDAoEcnVsZRgEIAEoCRIPCgdtZXNzYWdlGAUgASgJEg8KB3dhcm5pbmcYBiABKAgiTAoOUHV0QmxvYlJlcXVlc3QSDgoGc2hhMjU2GAEgASgMEg0KBWluZGV4GAIgASgNEg0KBWNvdW50GAMgASgNEgwKBGRhdGEYBCABKAwiNwoPUHV0QmxvYlJlc3BvbnNlEiQKBWVycm9yGAEgASgLMhUucmluZ3dhbGwudjEuQXBpRXJyb3IiLwoOR2V0QmxvYlJlcXVlc3QSDgoGc2hhMjU2GAEgASgMEg0KBWluZGV4GAIgASgNIlQKD0dldEJsb2JSZXNwb25zZRIkCgVlcnJvchgBIAEoCzIVLnJpbmd3YWxsLnYxLkFwaUVycm9yEg0KBWNvdW50GAIgASgNEgwKBGRhdGEYAyABKAwigwQKDUNvbW1pdFJlcXVlc3QSFwoPZXhwZWN0ZWRfcGFyZW50GAEgASgMEg4KBmF1dGhvchgCIAEoCRIPCgdtZXNzYWdlGAMgASgJEiIKBHB1dHMYBCADKAsyFC5yaW5nd2FsbC52MS5GaWxlUHV0EigKB2RlbGV0ZXMYBSADKAsyFy5yaW5nd2FsbC52MS5GaWxlRGVsZXRlEhUKDWxlZGdlcl9zaGEyNTYYBiABKAwSEwoLZW52aXJvbm1lbnQYByABKAkSDwoHZHJ5X3J1bhgIIAEoCBIUCgxjaGFuZ2VzX2Jsb2IYCSABKAwSDwoHd2Vha2VucxgKIAMoCRIQCghyZXZpc2lvbhgLIAEoCRIZChFjb25maXJtX3dpdGhpbl9tcxgMIAEoBBIQCghjb25maXJtcxgNIAEoDBIQCghvdmVycmlkZRgOIAEoCRIYChBrZWVwX3F1YXJhbnRpbmVzGA8gASgIEg8KB3JlamVjdHMYECABKAwSDAoEcmVwbxgRIAEoCRITCgtmb3JtZXJfcmVwbxgSIAEoCRIQCghyZXN0b3JlcxgTIAEoDBISCgpyZXF1ZXN0X2lkGBQgASgMEhAKCGdpdF9yb290GBUgASgJEhUKDWFwcGxpZXNfZmlsZXMYFiABKAgSGAoQb3ZlcndyaXRlc19lZGl0cxgXIAEoCCKmAgoOQ29tbWl0UmVzcG9uc2USLwoIYWNjZXB0ZWQYASABKAsyGy5yaW5nd2FsbC52MS5Db21taXRBY2NlcHRlZEgAEi8KCGNvbmZsaWN0GAIgASgLMhsucmluZ3dhbGwudjEuQ29tbWl0Q29uZmxpY3RIABIvCghyZWplY3RlZBgDIAEoCzIbLnJpbmd3YWxsLnYxLkNvbW1pdFJlamVjdGVkSAASJgoFZXJyb3IYBCABKAsyFS5yaW5nd2FsbC52MS5BcGlFcnJvckgAEiYKCHdhcm5pbmdzGAUgAygLMhQucmluZ3dhbGwudjEuRmluZGluZxITCgtxdWFyYW50aW5lcxgGIAMoCRISCgp1bmVuZm9yY2VkGAcgAygJQggKBnJlc3VsdCJkCg5Db21taXRBY2NlcHRlZBIjCgZpbnB1dHMYASABKAsyEy5yaW5nd2FsbC52MS5JbnB1dHMSEQoJdW5jaGFuZ2VkGAIgASgIEhoKEmNvbmZpcm1fYnlfdW5peF9tcxgDIAEoBCJUCg5Db21taXRDb25mbGljdBIoCgRoZWFkGAEgASgLMhoucmluZ3dhbGwudjEuQ29tbWl0U3VtbWFyeRIYChBpc19vdGhlcl9yZXF1ZXN0GAIgASgIIjgKDkNvbW1pdFJlamVjdGVkEiYKCGZpbmRpbmdzGAEgAygLMhQucmluZ3dhbGwudjEuRmluZGluZyLJAgoNQ29tbWl0U3VtbWFyeRIjCgZpbnB1dHMYASABKAsyEy5yaW5nd2FsbC52MS5JbnB1dHMSDgoGYXV0aG9yGAIgASgJEg8KB21lc3NhZ2UYAyABKAkSFAoMdGltZV91bml4X21zGAQgASgEEgwKBHB1dHMYBSABKA0SDwoHZGVsZXRlcxgGIAEoDRIPCgd3ZWFrZW5zGAcgASgNEhAKCHJldmlzaW9uGAggASgJEhoKEmNvbmZpcm1fYnlfdW5peF9tcxgJIAEoBBIQCghvdmVycmlkZRgKIAEoCRIWCg5jbGFpbWVkX2F1dGhvchgLIAEoCRIMCgRyZXBvGAwgASgJEhMKC2lzX3JvbGxiYWNrGA0gASgIEhAKCHJlc3RvcmVzGA4gASgMEg0KBXNjb3BlGA8gASgJEhAKCGdpdF9yb290GBAgASgJIl8KDVdhaXRpbmdDb21taXQSKgoGY29tbWl0GAEgASgLMhoucmluZ3dhbGwudjEuQ29tbWl0U3VtbWFyeRIPCgdwcm9ibGVtGAIgASgJEhEKCXN1c3BlbmRlZBgDIAEoCCLMAQoOR2V0VHJlZVJlcXVlc3QSEQoJY29tbWl0X2lkGAEgASgMEg0KBWFmdGVyGAIgASgJEg0KBWxpbWl0GAMgASgNEhYKDmNvdW50X3ByZWZpeGVzGAQgAygJEhQKDHdpdGhfYXBwbGllcxgFIAEoCBIWCg5sYXN0X2NoYW5nZV9vZhgGIAEoCRInCgZvd25lcnMYByABKAsyFy5yaW5nd2FsbC52MS5Pd25lclF1ZXJ5EhoKEnBhcnNlZF9mb3JfcmVsZWFzZRgIIAEoCSIxCgpPd25lclF1ZXJ5Eg0KBWFmdGVyGAEgASgJEhQKDHdpdGhfZGVsZXRlZBgCIAEoCCJOCg1Eb2N1bWVudE93bmVyEgwKBHBhdGgYASABKAkSDAoEcmVwbxgCIAEoCRINCgVzY29wZRgDIAEoCRISCgppc19kZWxldGVkGAQgASgIIt8DCg9HZXRUcmVlUmVzcG9uc2USJAoFZXJyb3IYASABKAsyFS5yaW5nd2FsbC52MS5BcGlFcnJvchIqCgZjb21taXQYAiABKAsyGi5yaW5nd2FsbC52MS5Db21taXRTdW1tYXJ5EhMKC2Vudmlyb25tZW50GAMgASgJEiMKBWZpbGVzGAQgAygLMhQucmluZ3dhbGwudjEuRmlsZVB1dBIMCgRtb3JlGAUgASgIEhUKDWxlZGdlcl9zaGEyNTYYBiABKAwSKwoHd2FpdGluZxgHIAEoCzIaLnJpbmd3YWxsLnYxLldhaXRpbmdDb21taXQSDgoGY291bnRzGAggAygNEicKB2FwcGxpZXMYCSADKAsyFi5yaW5nd2FsbC52MS5SZXBvQXBwbHkSLwoLbGFzdF9jaGFuZ2UYCiABKAsyGi5yaW5nd2FsbC52MS5Db21taXRTdW1tYXJ5EioKBm93bmVycxgLIAMoCzIaLnJpbmd3YWxsLnYxLkRvY3VtZW50T3duZXISEwoLbW9yZV9vd25lcnMYDCABKAgSEAoIZ3VhcmRfbXMYDSABKAQSFwoPZ3VhcmRfaXNfc3RyaWN0GA4gASgIEhgKEHBhcnNlZF9kb2N1bWVudHMYDyADKAkiTgoJUmVwb0FwcGx5EioKBmNvbW1pdBgBIAEoCzIaLnJpbmd3YWxsLnYxLkNvbW1pdFN1bW1hcnkSFQoNbGVkZ2VyX3NoYTI1NhgCIAEoDCI8ChJMaXN0Q29tbWl0c1JlcXVlc3QSFwoPYmVmb3JlX3NlcXVlbmNlGAEgASgEEg0KBWxpbWl0GAIgASgNInYKE0xpc3RDb21taXRzUmVzcG9uc2USJAoFZXJyb3IYASABKAsyFS5yaW5nd2FsbC52MS5BcGlFcnJvchIrCgdjb21taXRzGAIgAygLMhoucmluZ3dhbGwudjEuQ29tbWl0U3VtbWFyeRIMCgRtb3JlGAMgASgIIlcKEkFjY2VwdFN0YXRlUmVxdWVzdBIOCgZleHBlY3QYASABKAQSDgoGYXV0aG9yGAIgASgJEiEKBGhlbGQYAyADKAsyEy5yaW5nd2FsbC52MS5JbnB1dHMikQEKE0FjY2VwdFN0YXRlUmVzcG9uc2USJAoFZXJyb3IYASABKAsyFS5yaW5nd2FsbC52MS5BcGlFcnJvchIjCgZpbnB1dHMYAiABKAsyEy5yaW5nd2FsbC52MS5JbnB1dHMSEwoLcXVhcmFudGluZWQYAyADKAkSGgoSY29uZmlybWVkX3NlcXVlbmNlGAQgASgEIkAKCEFwaUVycm9yEgwKBGNvZGUYASABKAkSDwoHbWVzc2FnZRgCIAEoCRIVCg1pc19zdG9yZV9mdWxsGAMgASgIIs8BChBDb25maWdDaGVja3BvaW50Eh4KFnN0cmVhbV9jcmVhdGVkX3VuaXhfbnMYAiABKAQSGAoQY292ZXJlZF9zZXF1ZW5jZRgDIAEoBBIjCgZpbnB1dHMYBCABKAsyEy5yaW5nd2FsbC52MS5JbnB1dHMSFAoMdG90YWxfZGlnZXN0GAcgASgMEiAKGHJlZ2lzdHJ5X2NyZWF0ZWRfdW5peF9ucxgJIAEoBBIPCgdjb21taXRzGAsgASgEEhMKC3RyZWVfc2hhMjU2GAwgASgMIjwKElRyYWNlQ29tbWl0UmVxdWVzdBIXCg9jb25maWdfc2VxdWVuY2UYASABKAQSDQoFYWZ0ZXIYAiABKAkiowIKE1RyYWNlQ29tbWl0UmVzcG9uc2USJAoFZXJyb3IYASABKAsyFS5yaW5nd2FsbC52MS5BcGlFcnJvchIRCgljb21taXRfaWQYAiABKAwSDgoGYXV0aG9yGAMgASgJEg8KB21lc3NhZ2UYBCABKAkSFgoOc3RvcmVkX3VuaXhfbXMYBSABKAQSLQoJd29ya2xvYWRzGAcgAygLMhoucmluZ3dhbGwudjEuV29ya2xvYWRUcmFjZRIMCgRtb3JlGAggASgIEhYKDmNsYWltZWRfYXV0aG9yGAkgASgJEhgKEHJlbmRlcmVkX3VuaXhfbXMYCiABKAQSGQoRdmVyc2lvbmVkX3VuaXhfbXMYCyABKARKBAgGEAdSCnBhcnRpdGlvbnMiSAoNV29ya2xvYWRUcmFjZRIQCgh3b3JrbG9hZBgBIAEoCRIUCgxmcm9tX3ZlcnNpb24YAiABKAQSDwoHdmVyc2lvbhgDIAEoBCJHChFGb3JnZXRIb3N0UmVxdWVzdBIRCgl3b3JrbG9hZHMYASADKAkSDwoHbWFjaGluZRgCIAEoCRIOCgZhdXRob3IYAyABKAkibgoSRm9yZ2V0SG9zdFJlc3BvbnNlEiQKBWVycm9yGAEgASgLMhUucmluZ3dhbGwudjEuQXBpRXJyb3ISMgoJZG9jdW1lbnRzGAIgASgLMh8ucmluZ3dhbGwudjEuRm9yZ290dGVuRG9jdW1lbnRzIjcKEkZvcmdvdHRlbkRvY3VtZW50cxIPCgdyZW1vdmVkGAEgAygJEhAKCGRlY2xhcmVkGAIgAygJIjYKEVJlY2FsbEhvc3RSZXF1ZXN0EhAKCHdvcmtsb2FkGAEgASgJEg8KB21hY2hpbmUYAiABKAkiOgoSUmVjYWxsSG9zdFJlc3BvbnNlEiQKBWVycm9yGAEgASgLMhUucmluZ3dhbGwudjEuQXBpRXJyb3IqRQoFTGF5ZXISFQoRTEFZRVJfVU5TUEVDSUZJRUQQABIOCgpMQVlFUl9DT1JFEAESFQoRTEFZRVJfRU5WSVJPTk1FTlQQAmIGcHJvdG8z", [file_ringwall_v1_inputs]);
 
 /**
  * A record of the CONFIG stream.
@@ -270,6 +270,13 @@ export type ConfigCommit = Message<"ringwall.v1.ConfigCommit"> & {
    * @generated from field: string forgets_machine = 29;
    */
   forgetsMachine: string;
+
+  /**
+   * The rules and grants whose deadlines this commit records as passed.
+   *
+   * @generated from field: repeated ringwall.v1.Ending endings = 30;
+   */
+  endings: Ending[];
 };
 
 /**
@@ -278,6 +285,34 @@ export type ConfigCommit = Message<"ringwall.v1.ConfigCommit"> & {
  */
 export const ConfigCommitSchema: GenMessage<ConfigCommit> = /*@__PURE__*/
   messageDesc(file_ringwall_v1_config, 1);
+
+/**
+ * The end of a rule or a grant at its deadline.
+ *
+ * @generated from message ringwall.v1.Ending
+ */
+export type Ending = Message<"ringwall.v1.Ending"> & {
+  /**
+   * The rule's authored id, or "grant.<id>".
+   *
+   * @generated from field: string id = 1;
+   */
+  id: string;
+
+  /**
+   * One line for people.
+   *
+   * @generated from field: string text = 2;
+   */
+  text: string;
+};
+
+/**
+ * Describes the message ringwall.v1.Ending.
+ * Use `create(EndingSchema)` to create a new message.
+ */
+export const EndingSchema: GenMessage<Ending> = /*@__PURE__*/
+  messageDesc(file_ringwall_v1_config, 2);
 
 /**
  * A list of changes stored as a blob.
@@ -305,7 +340,7 @@ export type ChangeList = Message<"ringwall.v1.ChangeList"> & {
  * Use `create(ChangeListSchema)` to create a new message.
  */
 export const ChangeListSchema: GenMessage<ChangeList> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_config, 2);
+  messageDesc(file_ringwall_v1_config, 3);
 
 /**
  * One file of the live tree, added or replaced.
@@ -347,7 +382,7 @@ export type FilePut = Message<"ringwall.v1.FilePut"> & {
  * Use `create(FilePutSchema)` to create a new message.
  */
 export const FilePutSchema: GenMessage<FilePut> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_config, 3);
+  messageDesc(file_ringwall_v1_config, 4);
 
 /**
  * One file removed from the live tree.
@@ -375,7 +410,7 @@ export type FileDelete = Message<"ringwall.v1.FileDelete"> & {
  * Use `create(FileDeleteSchema)` to create a new message.
  */
 export const FileDeleteSchema: GenMessage<FileDelete> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_config, 4);
+  messageDesc(file_ringwall_v1_config, 5);
 
 /**
  * Records an operator's decision to continue from the current state of the streams after a store
@@ -425,7 +460,7 @@ export type AcceptState = Message<"ringwall.v1.AcceptState"> & {
  * Use `create(AcceptStateSchema)` to create a new message.
  */
 export const AcceptStateSchema: GenMessage<AcceptState> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_config, 5);
+  messageDesc(file_ringwall_v1_config, 6);
 
 /**
  * A commit that is still referenced but is missing from CONFIG.
@@ -460,7 +495,7 @@ export type OverruledCommit = Message<"ringwall.v1.OverruledCommit"> & {
  * Use `create(OverruledCommitSchema)` to create a new message.
  */
 export const OverruledCommitSchema: GenMessage<OverruledCommit> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_config, 6);
+  messageDesc(file_ringwall_v1_config, 7);
 
 /**
  * The quarantines, which a version-keeper writes to OWNERS for services that cannot read CONFIG. It
@@ -489,7 +524,7 @@ export type QuarantineNotice = Message<"ringwall.v1.QuarantineNotice"> & {
  * Use `create(QuarantineNoticeSchema)` to create a new message.
  */
 export const QuarantineNoticeSchema: GenMessage<QuarantineNotice> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_config, 7);
+  messageDesc(file_ringwall_v1_config, 8);
 
 /**
  * An error or warning from admission, the validation of a commit.
@@ -545,7 +580,7 @@ export type Finding = Message<"ringwall.v1.Finding"> & {
  * Use `create(FindingSchema)` to create a new message.
  */
 export const FindingSchema: GenMessage<Finding> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_config, 8);
+  messageDesc(file_ringwall_v1_config, 9);
 
 /**
  * Uploads one part of a file. Files are uploaded before the commit that refers to them.
@@ -587,7 +622,7 @@ export type PutBlobRequest = Message<"ringwall.v1.PutBlobRequest"> & {
  * Use `create(PutBlobRequestSchema)` to create a new message.
  */
 export const PutBlobRequestSchema: GenMessage<PutBlobRequest> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_config, 9);
+  messageDesc(file_ringwall_v1_config, 10);
 
 /**
  * Response to PutBlobRequest.
@@ -608,7 +643,7 @@ export type PutBlobResponse = Message<"ringwall.v1.PutBlobResponse"> & {
  * Use `create(PutBlobResponseSchema)` to create a new message.
  */
 export const PutBlobResponseSchema: GenMessage<PutBlobResponse> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_config, 10);
+  messageDesc(file_ringwall_v1_config, 11);
 
 /**
  * Reads one part of a stored file.
@@ -636,7 +671,7 @@ export type GetBlobRequest = Message<"ringwall.v1.GetBlobRequest"> & {
  * Use `create(GetBlobRequestSchema)` to create a new message.
  */
 export const GetBlobRequestSchema: GenMessage<GetBlobRequest> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_config, 11);
+  messageDesc(file_ringwall_v1_config, 12);
 
 /**
  * Response to GetBlobRequest.
@@ -671,7 +706,7 @@ export type GetBlobResponse = Message<"ringwall.v1.GetBlobResponse"> & {
  * Use `create(GetBlobResponseSchema)` to create a new message.
  */
 export const GetBlobResponseSchema: GenMessage<GetBlobResponse> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_config, 12);
+  messageDesc(file_ringwall_v1_config, 13);
 
 /**
  * Appends a commit.
@@ -854,7 +889,7 @@ export type CommitRequest = Message<"ringwall.v1.CommitRequest"> & {
  * Use `create(CommitRequestSchema)` to create a new message.
  */
 export const CommitRequestSchema: GenMessage<CommitRequest> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_config, 13);
+  messageDesc(file_ringwall_v1_config, 14);
 
 /**
  * Response to CommitRequest.
@@ -928,7 +963,7 @@ export type CommitResponse = Message<"ringwall.v1.CommitResponse"> & {
  * Use `create(CommitResponseSchema)` to create a new message.
  */
 export const CommitResponseSchema: GenMessage<CommitResponse> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_config, 14);
+  messageDesc(file_ringwall_v1_config, 15);
 
 /**
  * A stored commit.
@@ -964,7 +999,7 @@ export type CommitAccepted = Message<"ringwall.v1.CommitAccepted"> & {
  * Use `create(CommitAcceptedSchema)` to create a new message.
  */
 export const CommitAcceptedSchema: GenMessage<CommitAccepted> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_config, 15);
+  messageDesc(file_ringwall_v1_config, 16);
 
 /**
  * Reports the actual head when it differs from the expected parent.
@@ -993,7 +1028,7 @@ export type CommitConflict = Message<"ringwall.v1.CommitConflict"> & {
  * Use `create(CommitConflictSchema)` to create a new message.
  */
 export const CommitConflictSchema: GenMessage<CommitConflict> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_config, 16);
+  messageDesc(file_ringwall_v1_config, 17);
 
 /**
  * Why a commit was rejected.
@@ -1014,7 +1049,7 @@ export type CommitRejected = Message<"ringwall.v1.CommitRejected"> & {
  * Use `create(CommitRejectedSchema)` to create a new message.
  */
 export const CommitRejectedSchema: GenMessage<CommitRejected> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_config, 17);
+  messageDesc(file_ringwall_v1_config, 18);
 
 /**
  * A commit without its file lists, for listings.
@@ -1140,7 +1175,7 @@ export type CommitSummary = Message<"ringwall.v1.CommitSummary"> & {
  * Use `create(CommitSummarySchema)` to create a new message.
  */
 export const CommitSummarySchema: GenMessage<CommitSummary> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_config, 18);
+  messageDesc(file_ringwall_v1_config, 19);
 
 /**
  * A commit that is rolled back unless it is confirmed.
@@ -1176,7 +1211,7 @@ export type WaitingCommit = Message<"ringwall.v1.WaitingCommit"> & {
  * Use `create(WaitingCommitSchema)` to create a new message.
  */
 export const WaitingCommitSchema: GenMessage<WaitingCommit> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_config, 19);
+  messageDesc(file_ringwall_v1_config, 20);
 
 /**
  * Reads the live tree at one commit.
@@ -1248,7 +1283,7 @@ export type GetTreeRequest = Message<"ringwall.v1.GetTreeRequest"> & {
  * Use `create(GetTreeRequestSchema)` to create a new message.
  */
 export const GetTreeRequestSchema: GenMessage<GetTreeRequest> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_config, 20);
+  messageDesc(file_ringwall_v1_config, 21);
 
 /**
  * Asks for the owners of documents.
@@ -1276,7 +1311,7 @@ export type OwnerQuery = Message<"ringwall.v1.OwnerQuery"> & {
  * Use `create(OwnerQuerySchema)` to create a new message.
  */
 export const OwnerQuerySchema: GenMessage<OwnerQuery> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_config, 21);
+  messageDesc(file_ringwall_v1_config, 22);
 
 /**
  * The owner of a document, unless a repo's last apply lists it. Of several such applies, the latest
@@ -1319,7 +1354,7 @@ export type DocumentOwner = Message<"ringwall.v1.DocumentOwner"> & {
  * Use `create(DocumentOwnerSchema)` to create a new message.
  */
 export const DocumentOwnerSchema: GenMessage<DocumentOwner> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_config, 22);
+  messageDesc(file_ringwall_v1_config, 23);
 
 /**
  * Response to GetTreeRequest. If CONFIG is empty, it has no commit and no files.
@@ -1441,7 +1476,7 @@ export type GetTreeResponse = Message<"ringwall.v1.GetTreeResponse"> & {
  * Use `create(GetTreeResponseSchema)` to create a new message.
  */
 export const GetTreeResponseSchema: GenMessage<GetTreeResponse> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_config, 23);
+  messageDesc(file_ringwall_v1_config, 24);
 
 /**
  * The last apply of a declared repo.
@@ -1469,7 +1504,7 @@ export type RepoApply = Message<"ringwall.v1.RepoApply"> & {
  * Use `create(RepoApplySchema)` to create a new message.
  */
 export const RepoApplySchema: GenMessage<RepoApply> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_config, 24);
+  messageDesc(file_ringwall_v1_config, 25);
 
 /**
  * Lists commits, newest first.
@@ -1497,7 +1532,7 @@ export type ListCommitsRequest = Message<"ringwall.v1.ListCommitsRequest"> & {
  * Use `create(ListCommitsRequestSchema)` to create a new message.
  */
 export const ListCommitsRequestSchema: GenMessage<ListCommitsRequest> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_config, 25);
+  messageDesc(file_ringwall_v1_config, 26);
 
 /**
  * Response to ListCommitsRequest.
@@ -1532,7 +1567,7 @@ export type ListCommitsResponse = Message<"ringwall.v1.ListCommitsResponse"> & {
  * Use `create(ListCommitsResponseSchema)` to create a new message.
  */
 export const ListCommitsResponseSchema: GenMessage<ListCommitsResponse> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_config, 26);
+  messageDesc(file_ringwall_v1_config, 27);
 
 /**
  * Accepts the current state of the streams and starts a new generation. This releases a held
@@ -1570,7 +1605,7 @@ export type AcceptStateRequest = Message<"ringwall.v1.AcceptStateRequest"> & {
  * Use `create(AcceptStateRequestSchema)` to create a new message.
  */
 export const AcceptStateRequestSchema: GenMessage<AcceptStateRequest> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_config, 27);
+  messageDesc(file_ringwall_v1_config, 28);
 
 /**
  * Response to AcceptStateRequest.
@@ -1612,7 +1647,7 @@ export type AcceptStateResponse = Message<"ringwall.v1.AcceptStateResponse"> & {
  * Use `create(AcceptStateResponseSchema)` to create a new message.
  */
 export const AcceptStateResponseSchema: GenMessage<AcceptStateResponse> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_config, 28);
+  messageDesc(file_ringwall_v1_config, 29);
 
 /**
  * An error of an operation. Codes are stable.
@@ -1648,7 +1683,7 @@ export type ApiError = Message<"ringwall.v1.ApiError"> & {
  * Use `create(ApiErrorSchema)` to create a new message.
  */
 export const ApiErrorSchema: GenMessage<ApiError> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_config, 29);
+  messageDesc(file_ringwall_v1_config, 30);
 
 /**
  * The state of CONFIG and REGISTRY at one point, used to detect the loss of either. Fields shared
@@ -1712,7 +1747,7 @@ export type ConfigCheckpoint = Message<"ringwall.v1.ConfigCheckpoint"> & {
  * Use `create(ConfigCheckpointSchema)` to create a new message.
  */
 export const ConfigCheckpointSchema: GenMessage<ConfigCheckpoint> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_config, 30);
+  messageDesc(file_ringwall_v1_config, 31);
 
 /**
  * Traces a commit to the policy versions that it produced.
@@ -1740,7 +1775,7 @@ export type TraceCommitRequest = Message<"ringwall.v1.TraceCommitRequest"> & {
  * Use `create(TraceCommitRequestSchema)` to create a new message.
  */
 export const TraceCommitRequestSchema: GenMessage<TraceCommitRequest> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_config, 31);
+  messageDesc(file_ringwall_v1_config, 32);
 
 /**
  * Response to TraceCommitRequest.
@@ -1824,7 +1859,7 @@ export type TraceCommitResponse = Message<"ringwall.v1.TraceCommitResponse"> & {
  * Use `create(TraceCommitResponseSchema)` to create a new message.
  */
 export const TraceCommitResponseSchema: GenMessage<TraceCommitResponse> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_config, 32);
+  messageDesc(file_ringwall_v1_config, 33);
 
 /**
  * The effect of a commit on one workload.
@@ -1859,7 +1894,7 @@ export type WorkloadTrace = Message<"ringwall.v1.WorkloadTrace"> & {
  * Use `create(WorkloadTraceSchema)` to create a new message.
  */
 export const WorkloadTraceSchema: GenMessage<WorkloadTrace> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_config, 33);
+  messageDesc(file_ringwall_v1_config, 34);
 
 /**
  * Removes what the configuration gave to a host by its id, before the registrar removes the host. What
@@ -1896,7 +1931,7 @@ export type ForgetHostRequest = Message<"ringwall.v1.ForgetHostRequest"> & {
  * Use `create(ForgetHostRequestSchema)` to create a new message.
  */
 export const ForgetHostRequestSchema: GenMessage<ForgetHostRequest> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_config, 34);
+  messageDesc(file_ringwall_v1_config, 35);
 
 /**
  * Response to ForgetHostRequest.
@@ -1924,7 +1959,7 @@ export type ForgetHostResponse = Message<"ringwall.v1.ForgetHostResponse"> & {
  * Use `create(ForgetHostResponseSchema)` to create a new message.
  */
 export const ForgetHostResponseSchema: GenMessage<ForgetHostResponse> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_config, 35);
+  messageDesc(file_ringwall_v1_config, 36);
 
 /**
  * The names of the Inventories that named a removed workload.
@@ -1952,7 +1987,7 @@ export type ForgottenDocuments = Message<"ringwall.v1.ForgottenDocuments"> & {
  * Use `create(ForgottenDocumentsSchema)` to create a new message.
  */
 export const ForgottenDocumentsSchema: GenMessage<ForgottenDocuments> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_config, 36);
+  messageDesc(file_ringwall_v1_config, 37);
 
 /**
  * Gives a disposable host that returns what ForgetHostRequest took from it, unless another commit has
@@ -1981,7 +2016,7 @@ export type RecallHostRequest = Message<"ringwall.v1.RecallHostRequest"> & {
  * Use `create(RecallHostRequestSchema)` to create a new message.
  */
 export const RecallHostRequestSchema: GenMessage<RecallHostRequest> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_config, 37);
+  messageDesc(file_ringwall_v1_config, 38);
 
 /**
  * Response to RecallHostRequest.
@@ -2002,7 +2037,7 @@ export type RecallHostResponse = Message<"ringwall.v1.RecallHostResponse"> & {
  * Use `create(RecallHostResponseSchema)` to create a new message.
  */
 export const RecallHostResponseSchema: GenMessage<RecallHostResponse> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_config, 38);
+  messageDesc(file_ringwall_v1_config, 39);
 
 /**
  * The layer of the live configuration that a file belongs to.

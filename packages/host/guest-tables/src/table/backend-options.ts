@@ -2,6 +2,7 @@ import type { NameLearner } from "@ringwall/domain-names";
 import type { ReadHostFile } from "@ringwall/host-network";
 import type { ReadOwnAddresses } from "@ringwall/host-table";
 import type { AlwaysAccept, Conntrack } from "@ringwall/nftables";
+import type { DeadlineClock } from "@ringwall/rendered";
 import type { Sender } from "../first-packets/first-packets.ts";
 
 export interface NftablesGuestBackendOptions {
@@ -35,6 +36,8 @@ export interface NftablesGuestBackendOptions {
   readonly routedPool?: readonly string[];
   /** See `FirstPacketsOptions.unlisted`. */
   readonly unlisted?: (sender: Sender) => void;
+  /** Tells when rules expire. Default: the system's clock. */
+  readonly clock?: DeadlineClock | undefined;
   /** Reports a problem that does not stop an install. */
   readonly warn?: (message: string) => void;
 }

@@ -15,7 +15,10 @@ export const BACKENDS = ["nftables", "file"] as const;
 
 /** Options and dependencies of `createBackend`. */
 export interface BackendDeps
-  extends Pick<NftablesBackendOptions, "ownAddresses" | "ownHostCalls" | "exemptCalls" | "engines">,
+  extends Pick<
+      NftablesBackendOptions,
+      "ownAddresses" | "ownHostCalls" | "exemptCalls" | "engines" | "clock"
+    >,
     Pick<CompileOptions, "fallback" | "formerFallback" | "fallbackSend"> {
   /** The workload's state directory. */
   readonly stateDir: string;
@@ -77,6 +80,7 @@ export function createBackend(name: string, deps: BackendDeps): EnforcementBacke
         ownHostCalls: deps.ownHostCalls,
         exemptCalls: deps.exemptCalls,
         engines: deps.engines,
+        clock: deps.clock,
         cutEstablished: deps.cutEstablished,
         sockets: acceptedSockets,
         ...(deps.warn && { warn: deps.warn }),

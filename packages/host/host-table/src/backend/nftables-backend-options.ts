@@ -1,6 +1,7 @@
 import type { NameLearner } from "@ringwall/domain-names";
 import type { AcceptedSocket } from "@ringwall/host-network";
 import type { Conntrack } from "@ringwall/nftables";
+import type { DeadlineClock } from "@ringwall/rendered";
 import type { HostGuests } from "../connections/host-rules.ts";
 import type { CompileOptions } from "../table/compile-options.ts";
 import type { ReadOwnAddresses } from "../table/own-endpoints.ts";
@@ -25,6 +26,8 @@ export interface NftablesBackendOptions extends HostGuests {
   readonly sockets?: () => Promise<readonly AcceptedSocket[]>;
   /** Learns the addresses of domains. Without it, they keep the addresses that the kernel has. */
   readonly names?: NameLearner | undefined;
+  /** Tells when rules expire. Default: the system's clock. */
+  readonly clock?: DeadlineClock | undefined;
   /** Logs each of `problems` when it begins. */
   readonly warn?: (message: string) => void;
 }

@@ -22,6 +22,7 @@ const PREFIXES: ReadonlyMap<StatusReason, string> = new Map([
   [StatusReason.NOT_GUARDED, "not guarded:"],
   [StatusReason.GUESTS_NOT_GUARDED, "guests not guarded:"],
   [StatusReason.PODS_OPEN_AT_BOOT, "pods open at boot:"],
+  [StatusReason.CLOCK_WRONG, "clock wrong:"],
 ]);
 
 /** The reason that each problem of an agent is shown as, most serious first. */
@@ -41,6 +42,7 @@ export const PROBLEM_REASONS: ReadonlyMap<ProblemKind, StatusReason> = new Map([
   [ProblemKind.SOCKETS_NOT_MOVED, StatusReason.SOCKETS_NOT_MOVED],
   [ProblemKind.GUESTS_NOT_ROUTED, StatusReason.GUESTS_NOT_ROUTED],
   [ProblemKind.CONNECTIONS_NOT_RESET, StatusReason.CONNECTIONS_NOT_RESET],
+  [ProblemKind.CLOCK_WRONG, StatusReason.CLOCK_WRONG],
   // It can last for good, and must not hide a problem that is in effect now.
   [ProblemKind.PODS_OPEN_AT_BOOT, StatusReason.PODS_OPEN_AT_BOOT],
 ]);
@@ -58,6 +60,7 @@ const WHOLLY_IN_FORCE: ReadonlySet<StatusReason | undefined> = new Set([
   StatusReason.NOT_ROUTED,
   StatusReason.CONNECTIONS_NOT_RESET,
   StatusReason.PODS_OPEN_AT_BOOT,
+  StatusReason.CLOCK_WRONG,
 ]);
 
 /** True if a problem lets through new connections that the policy denies. That holds up a rollout. */

@@ -16,6 +16,7 @@ import {
   GuestFileStore,
   type HostExemptions,
   type HostedGuests,
+  type HostTime,
   MemoryGuestBackend,
   nftChecker,
   OtherFirewallWatcher,
@@ -51,6 +52,8 @@ export interface BootDeps extends Pick<BackendDeps, "ownHostCalls"> {
     | undefined;
   readonly names: NameLearner | undefined;
   readonly exemptions: HostExemptions;
+  /** Undefined unless the backend is nftables. */
+  readonly time: HostTime | undefined;
   readonly nats: NatsExemption;
   readonly inventory: InventoryReporter;
   readonly log: Telemetry["log"];
@@ -88,6 +91,7 @@ export async function bootAgents(
     agent: nats.traffic,
     warn,
     engines,
+    clock: deps.time?.clock,
     hasGuests: guests !== undefined,
     guestAddresses: () => guests?.enforcer.table?.bindings.keys() ?? [],
     ownAddresses: createOwnAddressReader(own),
@@ -164,6 +168,7 @@ export async function bootAgents(
         backend,
         facts,
         flows,
+        time: deps.time,
         onPolicy: (record) => containers?.host.followPolicy(record.policy),
         ...(enforcer && { guests: await host(enforcer) }),
       });

@@ -6,7 +6,9 @@ import {
   type AgentRuntimeOptions,
   containerListPath,
   type HostExemptions,
+  type HostTime,
   inspectNodeNetwork,
+  loadHostTime,
   lockRuleset,
   lockStateDirectory,
   NftablesGuestBackend,
@@ -79,6 +81,7 @@ export class AgentProcess {
   #guestBackend: NftablesGuestBackend | undefined;
   #domainNames: DomainNames | undefined;
   #exemptions: HostExemptions | undefined;
+  #time: HostTime | undefined;
   #bootGate: RunningBootGate | undefined;
   readonly #inventory: InventoryReporter;
   readonly #connections: Connections;
@@ -184,6 +187,8 @@ export class AgentProcess {
     }
     await Promise.all(locks);
     this.#bootId = await readBootId();
+    if (own.backend === "nftables")
+      this.#time = await loadHostTime(workloads[0]?.stateDir ?? own.stateDir, this.#observers.log);
     await this.#startBootGate(gateSettings, workloads[0]?.workload ?? "");
     const isInPod = processEnvironment.RINGWALL_POD_NAMESPACE !== undefined;
     const exemptions = await loadExemptions(
@@ -231,6 +236,7 @@ export class AgentProcess {
           startGuests: () => this.#startGuests(guestOptions, exemptions),
         },
       exemptions,
+      time: this.#time,
       nats: this.#nats,
       inventory: this.#inventory,
       log: this.#telemetry.log,
@@ -398,6 +404,7 @@ export class AgentProcess {
       directory: stateDir,
       nft: [nft],
       logPerSecond,
+      clock: this.#time?.clock,
       cutEstablished: this.#options.own.cutEstablished === "yes",
       get alwaysAccept() {
         return exemptions.rescuePorts;

@@ -183,3 +183,6 @@ export {
 export { GuestsFileCopy } from "./store/guests-file-copy.ts";
 export type { PolicyStore, StoredState } from "./store/policy-store.ts";
 export { lockRuleset, lockStateDirectory } from "./store/state-lock.ts";
+export type { HostTime } from "./time/deadline-watch.ts";
+export { HostClock } from "./time/host-clock.ts";
+export { loadHostTime } from "./time/load-host-time.ts";

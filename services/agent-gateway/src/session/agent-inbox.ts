@@ -242,6 +242,7 @@ export class AgentInbox {
       nonce: session.agent.nonce,
       gateway: context.instance,
       heartbeatIntervalMs,
+      timeUnixMs: BigInt(Math.trunc(context.moment().wallMs)),
       pulseIntervalMs: heartbeatIntervalMs < context.heartbeatMs ? context.heartbeatMs : 0,
       ...(decision.kind === "silent" && withheld !== undefined
         ? { state: withheld, detail: decision.detail }

@@ -10,9 +10,6 @@ import type { Session } from "./session.ts";
 
 const NO_BYTES = new Uint8Array();
 
-/** The encoded field `Pulse.ends_cluster_lease`. */
-const ENDS_CLUSTER_LEASE = Uint8Array.of(0x28, 1);
-
 const PUSHES: ReadonlySet<keyof typeof BODY_FIELDS> = new Set(["snapshot", "delta", "chunk"]);
 
 /** Encodes and publishes Down messages, which go from the gateway to an agent. */
@@ -61,15 +58,17 @@ export class DownSender {
   /** Sends a pulse: a keepalive that carries the session's last sequence number. */
   sendPulse(session: Session, ackedVersion = 0, clusterLease?: "confirm" | "end"): void {
     const { seq } = session.sync;
+    const { wallMs, monotonicMs } = this.#context.moment();
     const body = encodeVarintFields(
       seq,
       ackedVersion,
       session.presence.confirmedId,
       Number(clusterLease === "confirm"),
+      Number(clusterLease === "end"),
+      Math.trunc(wallMs),
     );
-    session.presence.recordPulse(this.#context.moment().monotonicMs);
-    const rest = clusterLease === "end" ? ENDS_CLUSTER_LEASE : NO_BYTES;
-    this.send(session, "pulse", body, rest, undefined, seq);
+    session.presence.recordPulse(monotonicMs);
+    this.send(session, "pulse", body, NO_BYTES, undefined, seq);
   }
 
   /** Sends a pulse with the fleet's networks, if they are due. `sessions` is the number of all sessions. */

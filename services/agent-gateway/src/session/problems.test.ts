@@ -74,6 +74,7 @@ it.each([
   [ProblemKind.NAMES_NOT_LEARNED, "names not learned: why", true],
   [ProblemKind.EXEMPTIONS_NOT_UPDATED, "exemptions not updated: why", true],
   [ProblemKind.NOT_GUARDED, "not guarded: why", true],
+  [ProblemKind.CLOCK_WRONG, "clock wrong: why", true],
   [ProblemKind.PODS_OPEN_AT_BOOT, "pods open at boot: why", true],
   [99, "why", false],
 ])("a host with problem %i shows `%s`, and converged is %s", (kind, detail, converged) => {

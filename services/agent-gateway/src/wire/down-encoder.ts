@@ -76,9 +76,9 @@ export function encodeDown(
   return buffer.subarray(0, at + bodyBytes);
 }
 
-/** Encodes four integers as varint fields 1 to 4 of a message. Zero values are omitted. */
-export function encodeVarintFields(first: number, second = 0, third = 0, fourth = 0): Uint8Array {
-  const buffer = Buffer.allocUnsafe(44);
-  const at = field(buffer, field(buffer, 0, 0x08, first), 0x10, second);
-  return buffer.subarray(0, field(buffer, field(buffer, at, 0x18, third), 0x20, fourth));
+/** Encodes integers as the first varint fields of a message. Zero values are omitted. */
+export function encodeVarintFields(...values: readonly number[]): Uint8Array {
+  const buffer = Buffer.allocUnsafe(11 * values.length);
+  const length = values.reduce((at, value, index) => field(buffer, at, (index + 1) << 3, value), 0);
+  return buffer.subarray(0, length);
 }

@@ -5,6 +5,7 @@ import type { EnforcementBackend } from "@ringwall/host-table";
 import type { PolicyRecord } from "../record.ts";
 import type { AgentEnv } from "../session/contract.ts";
 import type { PolicyStore } from "../store/policy-store.ts";
+import type { HostTime } from "../time/deadline-watch.ts";
 import type { AgentLog } from "./agent-log.ts";
 import type { HostedGuests } from "./guest-driver.ts";
 
@@ -14,6 +15,8 @@ export interface AgentDeps {
   readonly store: PolicyStore;
   readonly backend: EnforcementBackend;
   readonly clock: Clock;
+  /** The time for deadlines, which the backends use too. */
+  readonly time?: HostTime | undefined;
   readonly log: AgentLog;
   readonly count: (name: string, by: number, labels: Readonly<Record<string, string>>) => void;
   /** Receives finished spans. If absent, spans are discarded. */

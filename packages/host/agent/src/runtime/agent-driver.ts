@@ -29,6 +29,7 @@ import {
 import type { Contact } from "../session/link.ts";
 import type { SessionStatus } from "../session/phase.ts";
 import { AgentSession } from "../session/session.ts";
+import { DeadlineWatch } from "../time/deadline-watch.ts";
 import type { AgentDeps } from "./agent-deps.ts";
 import { coalesce } from "./coalesce.ts";
 import { GuestDriver, type GuestLink, type HostedGuests } from "./guest-driver.ts";
@@ -48,6 +49,8 @@ export class AgentDriver {
   readonly #requestCheck = coalesce<void>(() => this.#checkDrift());
   readonly #watchdog: TableWatchdog;
   readonly #retries: RetryScheduler;
+  readonly #deadlines: DeadlineWatch | undefined;
+  #clockProblem: string | undefined;
   #transport: AgentTransport | undefined;
   #unsubscribe: (() => void) | undefined;
   #unwatch: (() => void) | undefined;
@@ -60,6 +63,7 @@ export class AgentDriver {
   private constructor(deps: AgentDeps, state: BootState) {
     this.#deps = deps;
     this.#session = new AgentSession(deps.env, state);
+    this.#deadlines = deps.time && new DeadlineWatch(deps.time);
     this.#watchdog = new TableWatchdog({
       clock: deps.clock,
       report: (cause) => this.reportProblem(ProblemKind.RULES_NOT_VERIFIED, cause),
@@ -228,6 +232,7 @@ export class AgentDriver {
     this.#unwatch?.();
     this.#watchdog.stop();
     this.#retries.stop();
+    this.#deadlines?.stop();
     for (const cancel of this.#timers.values()) cancel();
     this.#timers.clear();
     // Wait for any apply in progress, so that the kernel and the disk agree.
@@ -277,7 +282,15 @@ export class AgentDriver {
     this.#guests?.followHost();
     for (const effect of effects) this.#perform(effect);
     this.#reportRefused();
+    if (message.kind !== "problems") this.#followDeadlines(this.#session.latest?.policy);
     for (const changed of this.#watchers) changed();
+  }
+
+  #followDeadlines(policy: WorkloadPolicy | undefined): void {
+    const problem = this.#deadlines?.update(policy, this.#session.guests?.inForce);
+    if (problem === this.#clockProblem) return;
+    this.#clockProblem = problem;
+    this.reportProblem(ProblemKind.CLOCK_WRONG, problem);
   }
 
   #reportBackendProblems(): void {
@@ -333,6 +346,7 @@ export class AgentDriver {
           const outcome = await semaphore.run(() => applyPolicy(backend, store, effect));
           this.#reportBackendProblems();
           const isInstalled = outcome.kind === "applied" || outcome.kind === "unstored";
+          if (isInstalled) this.#followDeadlines(effect.record.policy);
           if (isInstalled) this.#deps.onPolicy?.(effect.record);
           const routed = isInstalled && this.#guests?.installNodeRoutes(effect.record);
           if (routed) await routed;
@@ -373,6 +387,9 @@ export class AgentDriver {
       case "fleet-networks":
         if (this.#recorder instanceof FlowRecorder && this.#recorder.onFleetNetworks(effect.cidrs))
           for (const loop of this.#recordingLoops) loop.readEarly();
+        break;
+      case "gateway-time":
+        this.#deps.time?.clock.hear(effect.unixMs);
         break;
       case "install-guests":
       case "save-guests":

@@ -33,7 +33,7 @@ export interface AgentRuntimeOptions {
 }
 
 /** A workload whose agent runs in this process. */
-export interface RuntimeWorkload extends Pick<AgentDeps, "onPolicy"> {
+export interface RuntimeWorkload extends Pick<AgentDeps, "onPolicy" | "time"> {
   readonly workload: string;
   readonly store: PolicyStore;
   readonly backend: EnforcementBackend;
@@ -93,6 +93,7 @@ export class AgentRuntime {
       semaphore: this.#semaphore,
       driftMs: this.#options.driftMs,
       onPolicy: hosted.onPolicy,
+      time: hosted.time,
       ...(this.#options.span === undefined ? {} : { span: this.#options.span }),
       ...(hosted.flows === undefined ? {} : { flows: hosted.flows }),
       ...(hosted.guests === undefined ? {} : { guests: hosted.guests }),

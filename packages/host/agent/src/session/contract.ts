@@ -135,6 +135,12 @@ export interface FleetNetworksEffect {
   readonly cidrs: readonly string[];
 }
 
+/** Passes a gateway's time to the host's clock. */
+export interface GatewayTimeEffect {
+  readonly kind: "gateway-time";
+  readonly unixMs: number;
+}
+
 /** A session's output: the side effects for its driver to perform. */
 export type AgentEffect =
   | Extract<Effect, { kind: "publish" | "timer" | "cancel-timer" | "log" | "count" | "span" }>
@@ -146,6 +152,7 @@ export type AgentEffect =
   | ReadCountersEffect
   | FlowsStoredEffect
   | FleetNetworksEffect
+  | GatewayTimeEffect
   | GuestEffect;
 
 /** Ids of a session's timers. */

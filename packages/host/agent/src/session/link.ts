@@ -283,6 +283,7 @@ export class Link {
     this.#lastSession = down.session;
     this.#identity.onSessionOpened(down.session, moment);
     this.#listener.onContact(down);
+    this.#hearTime(ack.timeUnixMs);
     this.#unanswered = 0;
     const open = createOpenPhase(down, ack, this.#env.subjects.up(ack.gateway), moment.monotonicMs);
     this.#phase = open;
@@ -299,6 +300,7 @@ export class Link {
     this.#listener.onContact(down);
     if (body.case === "pulse") {
       phase.confirmedId = Number(body.value.confirmedId);
+      this.#hearTime(body.value.timeUnixMs);
       const cidrs = body.value.fleetNetworks?.cidrs;
       if (cidrs !== undefined) this.#out.push({ kind: "fleet-networks", cidrs });
       if (body.value.lastSeq > phase.lastSeq) this.#onGap();
@@ -315,6 +317,10 @@ export class Link {
       phase.lastSeq = down.seq;
       this.#listener.onPush(down, phase, trace);
     }
+  }
+
+  #hearTime(unixMs: bigint): void {
+    if (unixMs > 0n) this.#out.push({ kind: "gateway-time", unixMs: Number(unixMs) });
   }
 
   #onGap(): void {

@@ -8,6 +8,7 @@ import type {
   WorkloadSpec,
 } from "@ringwall/policy";
 import { peerText } from "./addresses.ts";
+import { deadlineOf, type TimedRuleset } from "./deadlines.ts";
 import { type Effective, selects } from "./inventory.ts";
 import { nameOf } from "./protocols.ts";
 import { isVmOrContainer, privateBridges, siteAround } from "./sites.ts";
@@ -34,6 +35,9 @@ export interface Authored {
   readonly interfaces?: readonly string[] | undefined;
   readonly entries: readonly EntrySpec[];
   readonly isQuarantine?: boolean;
+  readonly isGrant?: boolean | undefined;
+  /** 0 or absent if it never ends. */
+  readonly expiresUnixS?: number;
 }
 
 /** `ports: []` and `types: []` allow nothing, but deny and pass everything. */
@@ -44,8 +48,8 @@ function listsNothing(entry: EntrySpec): boolean {
 }
 
 /** Returns the enabled rules of a ruleset, in both directions. */
-export function authoredOf(ruleset: RulesetSpec, { services }: Configuration): Authored[] {
-  const { name, tier, priority = 500 } = ruleset;
+export function authoredOf(ruleset: TimedRuleset, { services }: Configuration): Authored[] {
+  const { name, tier, priority = 500, isGrant } = ruleset;
   return (["inbound", "outbound"] as const).flatMap((direction) =>
     (listOf(ruleset, direction) ?? []).flatMap((rule, position): Authored[] => {
       if (rule.enabled === false) return [];
@@ -54,7 +58,7 @@ export function authoredOf(ruleset: RulesetSpec, { services }: Configuration): A
       );
       return [
         {
-          id: idPrefix(name, rule) + ruleId(name, rule, direction),
+          id: (isGrant ? "grant:" : idPrefix(name, rule)) + ruleId(name, rule, direction),
           direction,
           action: rule.action ?? "allow",
           tier: tier ?? "ordinary",
@@ -65,6 +69,8 @@ export function authoredOf(ruleset: RulesetSpec, { services }: Configuration): A
             (entry) => (rule.action ?? "allow") !== "allow" || !listsNothing(entry),
           ),
           isQuarantine: name.startsWith("quarantine.") && tier === "admin",
+          isGrant,
+          expiresUnixS: deadlineOf(rule),
         },
       ];
     }),
@@ -72,8 +78,8 @@ export function authoredOf(ruleset: RulesetSpec, { services }: Configuration): A
 }
 
 /** True if a ruleset denies what no ordinary rule allows in a direction. */
-export function closes(ruleset: RulesetSpec, direction: Direction): boolean {
-  return ruleset.tier === undefined && listOf(ruleset, direction) !== undefined;
+export function closes(ruleset: TimedRuleset, direction: Direction): boolean {
+  return ruleset.tier === undefined && !ruleset.isGrant && listOf(ruleset, direction) !== undefined;
 }
 
 /** Returns the local addresses of the guests of the host on which a workload runs, or that it is. */

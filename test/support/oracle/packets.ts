@@ -11,6 +11,7 @@ import {
   TIERS,
 } from "./authored.ts";
 import { membersOf } from "./containers.ts";
+import { atTime } from "./deadlines.ts";
 import { type Exemptions, exempts, listsPort } from "./exemptions.ts";
 import { byBytes, selects } from "./inventory.ts";
 import { domainCovers, interfaceCovers } from "./names.ts";
@@ -54,10 +55,12 @@ export class PacketOracle {
   readonly #exemptionsOf: (id: string) => Exemptions | undefined;
 
   constructor(
-    configuration: Configuration,
+    authored: Configuration,
     workloads: Iterable<WorkloadSpec>,
     exemptionsOf: (id: string) => Exemptions | undefined = () => undefined,
+    nowMs = 0,
   ) {
+    const configuration = atTime(authored, nowMs);
     this.#exemptionsOf = exemptionsOf;
     this.#configuration = configuration;
     this.#members = membersOf(configuration, workloads);
@@ -98,7 +101,8 @@ export class PacketOracle {
     const byFallback: EndVerdict = { allowed: true, rule: undefined, exemption: "fallback" };
     if (!isInbound) return deciding.some(({ tier }) => tier === "admin") ? verdict : byFallback;
     const isListed = rules.some(
-      ({ action, entries }) => action === "allow" && listsPort(entries, protocol, port),
+      ({ action, entries, isGrant }) =>
+        action === "allow" && !isGrant && listsPort(entries, protocol, port),
     );
     if (isListed || deciding.length > 0) return verdict;
     if (verdict.rule === undefined) return byFallback;

@@ -24,6 +24,16 @@ interface Entry {
   readonly ports: readonly Ports[];
 }
 
+/** An entry with its addresses, in the period that ends at `until`, or never if that is 0. */
+interface Placed {
+  readonly id: string;
+  readonly entry: Entry;
+  readonly order: number;
+  readonly period: { readonly until: number; readonly at: number };
+  readonly peers: Set<string>;
+}
+
+const EVERYTHING: Entry = { rule: undefined, protocol: "any", ports: [] };
 const TIES = ["deny", "pass", "allow"];
 const WITH_PORTS: Readonly<Record<number, string>> = { 1: "tcp", 2: "udp", 4: "sctp" };
 
@@ -50,15 +60,41 @@ export function receiverRulesOf(
   );
   if (receivers.length === 0) return [];
   const known = new Map<string, Authored[]>();
-  const byId = new Map<string, { readonly entry: Entry; readonly peers: Set<string> }>();
+  const rulesIn = (receiver: Member, family: 4 | 6) =>
+    known.getOrInsertComputed(JSON.stringify([receiver.labels, family]), () =>
+      matching(configuration, receiver, guest, host, family),
+    );
+  const deadlines = new Set<number>();
   for (const receiver of receivers) {
-    const rulesIn = (family: 4 | 6) =>
-      known.getOrInsertComputed(JSON.stringify([receiver.labels, family]), () =>
-        matching(configuration, receiver, guest, host, family),
-      );
-    for (const [address, entry] of entriesOf(receiver, members, rulesIn)) {
-      const found = byId.get(idOf(entry)) ?? { entry, peers: new Set() };
-      byId.set(idOf(entry), { entry, peers: found.peers.add(peerText(address)) });
+    entriesOf(receiver, members, (family) => {
+      const rules = rulesIn(receiver, family).filter(({ entries }) => entries.length > 0);
+      const last = rules.findLast(({ action }) => action === "deny");
+      for (const rule of rules) {
+        const mayMatter = last !== undefined && rank(rule, last) <= 0;
+        if (mayMatter && rule.expiresUnixS) deadlines.add(rule.expiresUnixS);
+      }
+      return rules;
+    });
+  }
+  // Each period has its own rules. While it lasts, a pass rule skips those of the later periods.
+  const periods = [...[...deadlines].sort((a, b) => a - b), 0].map((until, at) => ({ until, at }));
+  const byId = new Map<string, Placed>();
+  for (const period of periods.toReversed()) {
+    const later = [...byId.values()].flatMap(({ entry, peers }) => (entry.rule ? [...peers] : []));
+    if (later.length > 0) {
+      const id = `receiver-until:${period.until}:${period.at}/any`;
+      byId.set(id, { id, entry: EVERYTHING, order: 4, period, peers: new Set(later) });
+    }
+    const lasts = ({ expiresUnixS }: Authored) =>
+      !expiresUnixS || (period.until > 0 && expiresUnixS >= period.until);
+    for (const receiver of receivers) {
+      const lasting = (family: 4 | 6) => rulesIn(receiver, family).filter(lasts);
+      for (const [address, entry] of entriesOf(receiver, members, lasting)) {
+        const id = idOf(entry, periods.length > 1 ? `@${period.at}:${period.until}` : "");
+        const order = entry.rule === undefined ? 2 : entry.protocol === "any" ? 3 : 1;
+        const create = () => ({ id, entry, order, period, peers: new Set<string>() });
+        byId.getOrInsertComputed(id, create).peers.add(peerText(address));
+      }
     }
   }
   const own = [
@@ -74,13 +110,25 @@ export function receiverRulesOf(
   );
   const denied = kept.flatMap(({ entry, peers }) => (entry.rule === undefined ? [] : [...peers]));
   if (denied.length === 0) return [];
-  const rules = kept.map(({ entry, peers }) => {
-    const order = entry.rule === undefined ? 2 : entry.protocol === "any" ? 3 : 1;
-    return render(idOf(entry), entry, order, peers);
-  });
   const spared = new Set(denied.filter((each) => own.includes(each)));
-  const everything = { rule: undefined, protocol: "any", ports: [] };
-  return spared.size === 0 ? rules : [...rules, render("receiver-site/any", everything, 0, spared)];
+  const always = { until: 0, at: 0 };
+  const site = {
+    id: "receiver-site/any",
+    entry: EVERYTHING,
+    order: 0,
+    period: always,
+    peers: spared,
+  };
+  return [...kept, ...(spared.size === 0 ? [] : [site])].map(render);
+}
+
+function rank(a: Authored, b: Authored): number {
+  return (
+    TIERS.indexOf(a.tier) - TIERS.indexOf(b.tier) ||
+    a.order - b.order ||
+    TIES.indexOf(a.action) - TIES.indexOf(b.action) ||
+    byBytes(a.id, b.id)
+  );
 }
 
 function mayBeMasqueraded(guest: WorkloadSpec, host: WorkloadSpec | undefined): boolean {
@@ -113,15 +161,13 @@ function matching(
   return rulesets
     .flatMap((each) => authoredOf(each, configuration))
     .filter(({ direction, tier }) => direction === "inbound" && (tier === "admin" || !isClosed))
+    .filter(({ isGrant }) => !isGrant)
     .filter(({ action, peers, isQuarantine }) =>
       action === "deny"
         ? !isQuarantine && peers.some((peer) => has(guest, peer) && !(host && has(host, peer)))
         : peers.some((peer) => has(guest, peer) || hasSource(peer)),
     )
-    .sort(
-      (a, b) =>
-        a.order - b.order || TIES.indexOf(a.action) - TIES.indexOf(b.action) || byBytes(a.id, b.id),
-    );
+    .sort(rank);
 }
 
 /** Returns what a receiver denies at each of its addresses, and at the ports that its host publishes for it. */
@@ -227,18 +273,17 @@ function spansOf(entry: EntrySpec): Ports[] | undefined {
   return [...v4, ...v6.map((type) => 256 + type)].map((port) => ({ start: port, end: port }));
 }
 
-function idOf({ rule, protocol, ports }: Entry): string {
+function idOf({ rule, protocol, ports }: Entry, period: string): string {
   const text = ports.map(({ start, end }) => `${start}-${end}`).join();
-  const suffix = createHash("sha256").update(text).digest("hex").slice(0, 12);
+  const suffix = createHash("sha256")
+    .update(text + period)
+    .digest("hex")
+    .slice(0, 12);
   return `${rule === undefined ? "receiver-except" : `receiver:${rule}`}:${suffix}/${protocol}`;
 }
 
-function render(
-  id: string,
-  { rule, protocol, ports }: Entry,
-  order: number,
-  peers: ReadonlySet<string>,
-): OracleRule {
+function render({ id, entry, order, period, peers }: Placed): OracleRule {
+  const { rule, protocol, ports } = entry;
   const isIcmp = protocol === "icmp";
   const types = (first: number) =>
     [...Array(isIcmp ? 256 : 0).keys()].filter((type) =>
@@ -253,7 +298,8 @@ function render(
       direction: RuleDirection.OUTBOUND,
       action: rule === undefined ? RuleAction.PASS : RuleAction.DENY,
       tier: RuleTier.RECEIVER,
-      order,
+      order: 4 * period.at + order,
+      expiresUnixS: period.until,
       icmpTypes: types(0),
       icmpv6Types: types(256),
       interfaces: [],

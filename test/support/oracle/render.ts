@@ -8,6 +8,7 @@ import {
   PeerSetSchema,
 } from "@ringwall/wire";
 import { membersOf } from "./containers.ts";
+import { atTime } from "./deadlines.ts";
 import { type ExceededLimit, refusalOf } from "./limits.ts";
 import { placedRoutes } from "./node-routes.ts";
 import { quarantinedOf, withoutBridges } from "./quarantines.ts";
@@ -58,9 +59,11 @@ const MODES = {
  * workloads take less than a second.
  */
 export function renderByDefinition(
-  configuration: Configuration,
+  authored: Configuration,
   workloads: Iterable<WorkloadSpec>,
+  nowMs = 0,
 ): OracleResult {
+  const configuration = atTime(authored, nowMs);
   const members = membersOf(configuration, workloads);
   const quarantined = quarantinedOf(
     configuration,

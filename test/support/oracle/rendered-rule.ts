@@ -25,4 +25,5 @@ export interface OracleOrdering {
   readonly icmpv6Types: number[];
   readonly interfaces: string[];
   readonly domains: string[];
+  readonly expiresUnixS: number;
 }

@@ -124,6 +124,7 @@ function render(rule: Authored, peerCidrs: readonly string[]): OracleRule[] {
       rule.tier === "ordinary" &&
       rule.action === "allow" &&
       interfaces.length === 0 &&
+      !rule.expiresUnixS &&
       ["tcp", "udp", "icmp"].includes(name) &&
       icmpTypes.length + icmpv6Types.length === 0;
     const ordered = {
@@ -135,6 +136,7 @@ function render(rule: Authored, peerCidrs: readonly string[]): OracleRule[] {
       icmpv6Types,
       interfaces,
       domains,
+      expiresUnixS: rule.expiresUnixS ?? 0,
     };
     return {
       id: `${rule.id}/${name}`,

@@ -59,7 +59,7 @@ export function rulesUpToDenials(rules: readonly PolicyRule[]): PolicyRule[] {
   const isClosed = rules.includes(CLOSED_IN);
   const reachable = rules
     .filter(({ direction }) => direction === RuleDirection.INBOUND)
-    .filter(({ tier }) => !isClosed || tier < CLOSED_IN.tier)
+    .filter(({ tier }) => tier < CLOSED_IN.tier || (tier > CLOSED_IN.tier && !isClosed))
     .sort(compareRules);
   return reachable.slice(0, reachable.findLastIndex(namesWorkloads) + 1);
 }

@@ -1,7 +1,7 @@
 import { LIMITS } from "@ringwall/policy";
 import { type BodyRule, compareRules, peerSet } from "@ringwall/rendered";
 import { RuleAction, RuleTier } from "@ringwall/wire";
-import { covers } from "./narrow-rules.ts";
+import { covers, endOf } from "./narrow-rules.ts";
 
 /** Upper bounds on encoded sizes: a rule's fixed fields, a port range, and a peer's framing. */
 const RULE_BYTES = 64;
@@ -80,13 +80,17 @@ export function addDenials(
   return [...rules.values()];
 }
 
-/** Returns a rule that denies all that `known` does, and the peers and if possible the ports of `denial`. */
+/** Returns a rule that denies all that `known` does, and the peers, the time and if possible the ports of `denial`. */
 function widened(known: BodyRule, denial: BodyRule): BodyRule {
   if (known.action !== RuleAction.DENY || known.direction !== denial.direction) return known;
   const union = peerSet([...known.peerCidrs, ...denial.peerCidrs]);
   const hasMorePorts = covers(denial, known) && !covers(known, denial);
-  if (union.length === known.peerCidrs.length && !hasMorePorts) return known;
-  return { ...known, peerCidrs: union, ports: hasMorePorts ? denial.ports : known.ports };
+  const lastsLonger = endOf(denial) > endOf(known);
+  if (union.length === known.peerCidrs.length && !hasMorePorts && !lastsLonger) return known;
+  const { expiresUnixS: _, ...lasting } = known;
+  const { expiresUnixS } = lastsLonger ? denial : known;
+  const ports = hasMorePorts ? denial.ports : known.ports;
+  return { ...lasting, ...(expiresUnixS && { expiresUnixS }), peerCidrs: union, ports };
 }
 
 function peerBytes({ peerCidrs }: BodyRule): number {

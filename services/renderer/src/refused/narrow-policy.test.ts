@@ -13,6 +13,7 @@ import {
   EnforcementMode,
   Protocol,
   type ResolvedRuleSchema,
+  RuleAction,
   RuleDirection,
   type WorkloadPolicy,
   WorkloadPolicySchema,
@@ -34,6 +35,19 @@ const policy = (inboundRules: Rule[], mode = EnforcementMode.ENFORCED) =>
   create(WorkloadPolicySchema, { mode, inboundRules });
 
 describe("narrowPolicy", () => {
+  it.each([
+    ["gives an allow rule its new deadline", RuleAction.ALLOW, 0, 100, 100],
+    ["does not extend an allow rule", RuleAction.ALLOW, 100, 200, 100],
+    ["does not shorten a deny rule", RuleAction.DENY, 200, 100, 200],
+    ["lets a deny rule lose its deadline", RuleAction.DENY, 100, 0, 0],
+  ])("%s", (_title, action, last, wanted, expected) => {
+    const until = (expiresUnixS: number) =>
+      create(WorkloadPolicySchema, {
+        orderedRules: [{ match: rule("a", [A]), direction: 1, tier: 1, action, expiresUnixS }],
+      });
+    expect(narrowPolicy(until(last), until(wanted))).toEqual(until(expected));
+  });
+
   it.each<[string, Rule[], Rule[], Rule[]]>([
     ["removes peers and adds none", [rule("a", [A, B])], [rule("a", [B, C])], [rule("a", [B])]],
     [

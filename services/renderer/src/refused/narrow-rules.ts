@@ -7,7 +7,7 @@ type Ports = BodyRule["ports"];
 type Interfaces = BodyRule["interfaces"];
 
 /**
- * Removes the rules, ports, peers and interfaces that `wanted` no longer allows or passes. Deny rules
+ * Removes the rules, ports, peers, interfaces and time that `wanted` no longer allows or passes. Deny rules
  * stay, because removing anything from one could open a connection. Both lists and the result hold
  * the rules of one direction, in evaluation order.
  */
@@ -50,7 +50,7 @@ function narrowRule(
   if (successor?.action === RuleAction.DENY) return undefined;
   const ports = successor === undefined ? rule.ports : commonPorts(rule.ports, successor.ports);
   const allowing =
-    successor === undefined ? others.filter((other) => covers(other, rule)) : [successor];
+    successor === undefined ? others.filter((other) => standsIn(other, rule)) : [successor];
   if (ports === undefined || allowing.length === 0) return undefined;
   const interfaces = commonInterfaces(rule.interfaces, successor?.interfaces);
   // A pass rule cannot be limited to interfaces.
@@ -58,13 +58,24 @@ function narrowRule(
   const { domains: lastDomains = [], ...rest } = rule;
   const domains = lastDomains.filter((name) => allowing.some((other) => hasDomain(other, [name])));
   const allowed = allowing.map(({ peerCidrs }) => peerCidrs);
+  const end = Math.min(endOf(rule), endOf(successor ?? rule));
   return {
     ...rest,
+    ...(Number.isFinite(end) && { expiresUnixS: end }),
     ports,
     peerCidrs: members.retain(rule.peerCidrs, allowed),
     ...(interfaces && { interfaces }),
     ...(domains.length > 0 && { domains }),
   };
+}
+
+function standsIn(other: BodyRule, rule: BodyRule): boolean {
+  return covers(other, rule) && endOf(other) >= endOf(rule);
+}
+
+/** Returns a rule's deadline, which is infinite if it has none. */
+export function endOf({ expiresUnixS = Number.POSITIVE_INFINITY }: BodyRule): number {
+  return expiresUnixS;
 }
 
 /** Undefined means every interface, and an empty list means none. */

@@ -84,6 +84,7 @@ export function createAgentActor(
         case "clear-rollback":
         case "flows-stored":
         case "fleet-networks":
+        case "gateway-time":
         case "read-validator-version":
         case "read-counters":
           break;

@@ -32,23 +32,51 @@ export interface ReceiverRule {
   readonly addresses: ReadonlySet<string>;
 }
 
-/** A pass rule skips the rest of the tier, so it is an exception from the later rules alone. */
-const ORDERS = { ownSite: 0, ports: 1, exception: 2, rest: 3 } as const;
+/** The time up to a deadline of the receivers' rules. The last period has no end. */
+interface Period {
+  readonly index: number;
+  /** 0 for the last. */
+  readonly untilUnixS: number;
+}
 
+/** A pass rule skips the rest of the tier, so it is an exception from the later rules alone. */
+const ORDERS = { ownSite: 0, ports: 1, exception: 2, rest: 3, endOfPeriod: 4 } as const;
+
+const ALWAYS: Period = { index: 0, untilUnixS: 0 };
+const EVERYTHING = { protocol: Protocol.ANY, ports: [] };
 const HASH_DIGITS = 12;
 
-/** `matching` has the `rulesForSender` of each target. */
+/**
+ * `matching` returns the `rulesForSender` of each target. What those deny changes at each of their deadlines, so each
+ * period has its own rules. They expire with it, and so does a pass rule that skips those of the later periods.
+ */
 export function receiverRules(
   targets: readonly Target[],
   matching: (target: Target) => readonly PolicyRule[],
 ): ReceiverRule[] {
+  const matched = targets.map((target) => ({ target, rules: matching(target) }));
   const byId = new Map<string, ReceiverRule & { readonly addresses: Set<string> }>();
-  for (const target of targets) {
-    for (const denied of deniedAt(target, matching(target))) {
-      const rule = ruleFor(denied);
-      const key = `${rule.authored}/${rule.protocol}`;
-      const { addresses } = getOrInsert(byId, key, () => ({ rule, addresses: new Set<string>() }));
-      for (const address of target.addresses) addresses.add(address);
+  const deniedLater = new Set<string>();
+  for (const period of periodsOf(matched.map(({ rules }) => rules)).reverse()) {
+    const { index, untilUnixS } = period;
+    if (deniedLater.size > 0) {
+      const id = `receiver-until:${untilUnixS}:${index}`;
+      const rule = compile(id, EVERYTHING, RuleAction.PASS, ORDERS.endOfPeriod, period);
+      byId.set(id, { rule, addresses: new Set(deniedLater) });
+    }
+    const lasts = ({ expiresUnixS }: PolicyRule) =>
+      expiresUnixS === undefined || (untilUnixS > 0 && expiresUnixS >= untilUnixS);
+    for (const { target, rules } of matched) {
+      for (const denied of deniedAt(target, rules.filter(lasts))) {
+        const rule = ruleFor(denied, period);
+        const key = `${rule.authored}/${rule.protocol}`;
+        const { addresses } = getOrInsert(byId, key, () => ({
+          rule,
+          addresses: new Set<string>(),
+        }));
+        for (const address of target.addresses) addresses.add(address);
+        if (index > 0 && denied.rule) for (const each of target.addresses) deniedLater.add(each);
+      }
     }
   }
   return [...byId.values()];
@@ -56,8 +84,21 @@ export function receiverRules(
 
 /** Returns the rule that spares the guest's own site, where receivers see the guest's address. */
 export function ownSiteRule(addresses: ReadonlySet<string>): ReceiverRule {
-  const traffic = { protocol: Protocol.ANY, ports: [] };
-  return { rule: compile("receiver-site", traffic, RuleAction.PASS, ORDERS.ownSite), addresses };
+  const rule = compile("receiver-site", EVERYTHING, RuleAction.PASS, ORDERS.ownSite, ALWAYS);
+  return { rule, addresses };
+}
+
+/** A rule after the last denial of its list changes nothing, so its deadline starts no period. */
+function periodsOf(lists: readonly (readonly PolicyRule[])[]): Period[] {
+  const deadlines = lists
+    .flatMap((rules) => rules.slice(0, rules.findLastIndex(isDenial) + 1))
+    .flatMap(({ expiresUnixS }) => expiresUnixS ?? []);
+  const ends = [...new Set(deadlines)].sort((a, b) => a - b);
+  return [...ends, 0].map((untilUnixS, index) => ({ index, untilUnixS }));
+}
+
+function isDenial({ action }: PolicyRule): boolean {
+  return action === RuleAction.DENY;
 }
 
 function deniedAt({ through, published }: Target, rules: readonly PolicyRule[]): DeniedTraffic[] {
@@ -78,14 +119,16 @@ function deniedAt({ through, published }: Target, rules: readonly PolicyRule[]):
   return deniedTraffic([...rules, ...left]);
 }
 
-function ruleFor(denied: DeniedTraffic): ReceiverRule["rule"] {
+function ruleFor(denied: DeniedTraffic, period: Period): ReceiverRule["rule"] {
   const { rule, protocol, ports } = denied;
   const text = ports.map(({ start, end }) => `${start}-${end}`).join();
-  const suffix = hash("sha256", text, "hex").slice(0, HASH_DIGITS);
+  const { index, untilUnixS } = period;
+  const when = index + untilUnixS === 0 ? "" : `@${index}:${untilUnixS}`;
+  const suffix = hash("sha256", text + when, "hex").slice(0, HASH_DIGITS);
   if (rule === undefined)
-    return compile(`receiver-except:${suffix}`, denied, RuleAction.PASS, ORDERS.exception);
+    return compile(`receiver-except:${suffix}`, denied, RuleAction.PASS, ORDERS.exception, period);
   const order = protocol === Protocol.ANY ? ORDERS.rest : ORDERS.ports;
-  return compile(`receiver:${rule.authoredId}:${suffix}`, denied, RuleAction.DENY, order);
+  return compile(`receiver:${rule.authoredId}:${suffix}`, denied, RuleAction.DENY, order, period);
 }
 
 function compile(
@@ -93,6 +136,7 @@ function compile(
   { protocol, ports }: Omit<DeniedTraffic, "rule">,
   action: RuleAction,
   order: number,
+  { index, untilUnixS }: Period,
 ): ReceiverRule["rule"] {
   const isIcmp = protocol === Protocol.ICMP;
   return {
@@ -103,7 +147,8 @@ function compile(
       direction: RuleDirection.OUTBOUND,
       action,
       tier: RuleTier.RECEIVER,
-      order,
+      order: ORDERS.endOfPeriod * index + order,
+      expiresUnixS: untilUnixS,
       interfaces: [],
       domains: [],
       ...icmpTypesOfPorts(isIcmp ? ports : []),

@@ -1,0 +1,48 @@
+import { describe, expect, it } from "vitest";
+import { admitTree, expiresProblem, readTree } from "../index.ts";
+import { deadlineOf } from "./deadline.ts";
+
+function read(expires: string) {
+  const text = `kind: Ruleset\nname: a\nscope: role=db\nrules:\n  - peers: [10.0.0.1]\n    ports: [22]\n    expires: ${expires}\n`;
+  const tree = readTree([{ layer: "core", path: "policy/ruleset/a/ruleset.yaml", text }]);
+  return { findings: admitTree(tree), rule: tree.configuration.rulesets[0]?.rules?.[0] };
+}
+
+describe("expires", () => {
+  it.each([
+    "2027-03-01T17:00Z",
+    "2027-03-01T17:00:00.999Z",
+    "2027-03-01T18:00:00+01:00",
+    "2027-03-01 17:00:00+00:00",
+    "2027-03-01 12:00:00 -0500",
+    "2027-03-01 17:00 UTC",
+    '"2027-03-01t17:00:00z"',
+  ])("takes %s", (text) => {
+    const { findings, rule } = read(text);
+    expect([findings, deadlineOf(rule)]).toEqual([[], Date.UTC(2027, 2, 1, 17) / 1000]);
+  });
+
+  it.each([
+    ["2h", /is a duration, .*; write a time with a zone/],
+    ["2027-03-01T17:00", /has no time zone; write expires: 2027-03-01T17:00:00Z for UTC/],
+    ["2027-03-01", /has no time zone; write expires: 2027-03-01T00:00:00Z/],
+    ["2027-02-30T17:00Z", /is not a time/],
+    ["1804000000", /is not a time/],
+    ["9999-12-31T23:59Z", /omit expires for a rule that never ends/],
+    ["", /must be text, but is empty/],
+  ])("refuses %j, with its line", (text, message) => {
+    expect(read(text).findings).toMatchObject([
+      { line: 7, message: expect.stringMatching(message) },
+    ]);
+  });
+
+  it("takes a time that has passed, so that time alone never breaks a tree", () => {
+    expect(read("2020-01-01T00:00Z").findings).toEqual([]);
+  });
+
+  it("converts a duration for a reader that knows the time", () => {
+    expect(expiresProblem("2h", Date.UTC(2027, 2, 1, 15))).toMatch(
+      /write expires: 2027-03-01T17:00:00Z$/,
+    );
+  });
+});

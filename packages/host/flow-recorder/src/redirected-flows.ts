@@ -15,12 +15,17 @@ export function withDialledPorts(
 ): DayPage {
   const redirected = [...redirects.keys()].flatMap((text) => page.flows.get(text) ?? []);
   if (redirected.length === 0) return page;
-  const evaluations = evaluate(redirected.map(({ key }) => key));
+  const evaluations = evaluate(redirected.map(({ key, lastS }) => ({ ...key, lastS })));
   const withVerdict = (verdict: FlowVerdict) =>
     redirected.filter((_, at) => evaluations[at]?.verdict === verdict);
   // A rule for the dialled port says more than one that depends on the interface.
   const unknown = withVerdict(FlowVerdict.UNKNOWN).flatMap((flow) =>
-    (redirects.get(formatFlowKey(flow.key)) ?? []).map(({ port }) => ({ ...flow.key, port, flow })),
+    (redirects.get(formatFlowKey(flow.key)) ?? []).map(({ port }) => ({
+      ...flow.key,
+      port,
+      lastS: flow.lastS,
+      flow,
+    })),
   );
   const asDialled = evaluate(unknown);
   const moved = new Set([

@@ -30,6 +30,8 @@ export type {
 } from "./connections/connection-rules.ts";
 export { judge } from "./connections/judge.ts";
 export { narrows, releases } from "./connections/narrowing.ts";
+export { DeadlineAlarm } from "./deadlines/deadline-alarm.ts";
+export { deadlinesOf, timerSets } from "./deadlines/timers.ts";
 export { EngineSurvey } from "./direct/engine-survey.ts";
 export {
   connectionEnd,

@@ -151,11 +151,11 @@ export function nameBytes(names: readonly string[] = []): number {
   return names.reduce((sum, { length }) => sum + length + 3, 0);
 }
 
-/** Returns the keys of a page's flows with their names, in page order. */
+/** Returns the keys of a page's flows with their names and last times, in page order. */
 export function keysOf(
   page: DayPage | undefined,
-): readonly (FlowKey & Pick<ObservedFlow, "names">)[] {
-  return [...(page?.flows.values() ?? [])].map(({ key, names }) =>
-    names ? { ...key, names } : key,
+): readonly (FlowKey & Pick<ObservedFlow, "names" | "lastS">)[] {
+  return [...(page?.flows.values() ?? [])].map(({ key, names, lastS }) =>
+    names ? { ...key, lastS, names } : { ...key, lastS },
   );
 }

@@ -16,7 +16,7 @@ export interface GuestRule {
   readonly setKey: string;
   /** The rule's direction and id. */
   readonly identity: string;
-  /** Equal for rules that have the same identity, action, peers, domains, protocol and ports. */
+  /** Equal for rules that have the same identity, action, peers, domains, protocol, ports and deadline. */
   readonly key: string;
 }
 
@@ -30,7 +30,7 @@ const toGuestRule = memoize((source: BodyRule): GuestRule => {
   const direction = rule.direction === RuleDirection.OUTBOUND ? "outbound" : "inbound";
   const tier = rule.action === RuleAction.PASS ? rule.tier : "";
   const [setKey, identity] = [`${rule.action} ${tier} ${digest}`, `${direction} ${rule.id}`];
-  const key = JSON.stringify([identity, setKey, rule.matches, rule.domains]);
+  const key = JSON.stringify([identity, setKey, rule.matches, rule.domains, rule.expiresUnixS]);
   return { rule, direction, setKey, identity, key };
 });
 

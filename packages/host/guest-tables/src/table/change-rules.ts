@@ -89,6 +89,7 @@ function hasSamePlace(from: GuestRule, to: GuestRule): boolean {
     a.action === b.action &&
     a.tier === b.tier &&
     a.order === b.order &&
+    a.expiresUnixS === b.expiresUnixS &&
     (a.shape === b.shape || (a.hasPorts && b.hasPorts && a.domains.join() === b.domains.join()))
   );
 }

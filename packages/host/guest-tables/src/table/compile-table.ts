@@ -2,7 +2,13 @@ import { hash } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
 import { formatIp, maskIp, parseIp, parseLength } from "@ringwall/addresses";
 import { AgentError } from "@ringwall/basics";
-import { LOAD_GUARD_SETS, nameParts, type PolicyTable } from "@ringwall/host-table";
+import {
+  deadlinesOf,
+  LOAD_GUARD_SETS,
+  nameParts,
+  type PolicyTable,
+  timerSets,
+} from "@ringwall/host-table";
 import type { AddressSet, Chain, Table } from "@ringwall/nftables";
 import { DIRECTIONS, type Direction, FAMILIES, GUEST_TABLE } from "@ringwall/nftables";
 import { quarantineRole } from "@ringwall/rendered";
@@ -130,6 +136,7 @@ export function compileTable(
   const allBodies = bodies.map(({ body }) => body);
   const names = guestDemand(source, allBodies, before?.names.patterns);
   const allRules = bodies.flatMap(({ rules }) => rules);
+  const deadlines = deadlinesOf(allRules.values().map(({ rule }) => rule));
   const sets = assignSets(
     allRules,
     before?.sets ?? NO_SETS,
@@ -205,11 +212,13 @@ export function compileTable(
       ],
       names,
       named,
+      deadlines,
       dynamicSets: [
         ...RENEWAL_SETS,
         LEASE_SET,
         ...(perimeter.isEnforcing ? DROP_COUNTERS : []),
         ...named.sets,
+        ...timerSets(deadlines),
       ],
       bindingSets: (keepsBindings && before?.bindingSets) || [
         ...bindingSets(bindings),

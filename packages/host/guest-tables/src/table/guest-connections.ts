@@ -8,10 +8,10 @@ import {
   releases,
 } from "@ringwall/host-table";
 import { type Direction, hasLabel, TO_RESOLVER } from "@ringwall/nftables";
-import { enforcedPart } from "@ringwall/rendered";
+import { enforcedPart, hasDeadlines, policyAt, type TimeBounds } from "@ringwall/rendered";
 import { EnforcementMode, RuleDirection, type WorkloadPolicy } from "@ringwall/wire";
 import { type GuestBinding, type GuestTable, holderOf } from "../guest-backend.ts";
-import { isClosingStandIn, standInFor } from "../guest-body.ts";
+import { type GuestBody, guestBody, isClosingStandIn, standInFor } from "../guest-body.ts";
 import { isOwnNatsConnection } from "../quarantine/nats-pods.ts";
 
 const CLOSED = standInFor(EnforcementMode.ENFORCED);
@@ -48,6 +48,20 @@ export function guestConnectionRules(
       return found.flatMap((filter): Check | [] => (filter ? { filter, port } : []));
     },
   };
+}
+
+/** Returns a table in which the bound guests' rules that have ended have no peers. Without any, it is the same object. */
+export function tableAt(table: GuestTable, now: TimeBounds): GuestTable {
+  const bodies = new Map<GuestBody, GuestBody>();
+  const ended = [...table.bindings].flatMap(([address, binding]): [string, GuestBinding][] => {
+    const { rules } = binding;
+    if (typeof rules === "string" || !hasDeadlines(rules.policy)) return [];
+    const next = bodies.getOrInsertComputed(rules, () => guestBody(policyAt(rules.policy, now)));
+    return next.policy === rules.policy ? [] : [[address, { ...binding, rules: next }]];
+  });
+  return ended.length === 0
+    ? table
+    : { ...table, bindings: new Map([...table.bindings, ...ended]) };
 }
 
 /** True if a change of the table lifts a quarantine, and can deny what that has cut. */

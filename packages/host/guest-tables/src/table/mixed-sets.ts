@@ -101,8 +101,9 @@ function rulesOf(rules: GuestBinding["rules"], direction: Direction): GuestRule[
 /** Leaves out the rules behind a denial of everything, such as the baseline tier of an isolated pod. */
 function reachable(rules: readonly GuestRule[]): readonly GuestRule[] {
   const end = rules.findIndex(
-    ({ rule: { action, tier, traffic, peers } }) =>
+    ({ rule: { action, tier, traffic, peers, expiresUnixS } }) =>
       action === RuleAction.DENY &&
+      expiresUnixS === undefined &&
       traffic.protocol === Protocol.ANY &&
       peers.join() === "0.0.0.0/0,::/0" &&
       !rules.some(({ rule }) => rule.action === RuleAction.PASS && rule.tier === tier),

@@ -1,4 +1,5 @@
 import { join } from "node:path";
+import { Semaphore } from "@ringwall/basics";
 import {
   forgetListings,
   type HostNetwork,
@@ -11,6 +12,7 @@ import type { DriftReport, OwnHostCalls } from "@ringwall/host-table";
 import {
   ConnectionEnder,
   type ConnectionRules,
+  DeadlineAlarm,
   type DeferredOperation,
   deferredOperation,
   PolicyDriver,
@@ -62,7 +64,12 @@ import { ContainerSurvey } from "./container-survey.ts";
 import { compileGuestGuard } from "./flush-guard.ts";
 import { FormerConnections } from "./former-connections.ts";
 import { describeFoundTable } from "./found-table.ts";
-import { GuestNarrowing, guestConnectionRules, liftsQuarantine } from "./guest-connections.ts";
+import {
+  GuestNarrowing,
+  guestConnectionRules,
+  liftsQuarantine,
+  tableAt,
+} from "./guest-connections.ts";
 import { hostOptions, needsSurvey } from "./host-options.ts";
 import { planTable } from "./plan-table.ts";
 
@@ -93,6 +100,9 @@ export class NftablesGuestBackend implements GuestBackend {
   readonly #router: GuestRouter;
   readonly #boot: BootFiles;
   readonly #ender: ConnectionEnder;
+  readonly #alarm: DeadlineAlarm;
+  /** Keeps the end of a rule from overlapping with a change of the table. */
+  readonly #mutex = new Semaphore(1);
   readonly #narrowing = new GuestNarrowing();
   readonly #containers: ContainerSurvey;
   readonly #classifier = new RefusalClassifier(() => this.#check([]));
@@ -102,6 +112,8 @@ export class NftablesGuestBackend implements GuestBackend {
   #links: HostNetwork["links"] = [];
   /** The table that was installed last. */
   #table: CompiledTable | undefined;
+  /** The table by which open connections are judged. See `tableAt`. */
+  #inForce: GuestTable | undefined;
   #guardTable: Table | undefined;
 
   constructor(options: NftablesGuestBackendOptions) {
@@ -109,7 +121,13 @@ export class NftablesGuestBackend implements GuestBackend {
     const read = options.readHostFile ?? readLocalFile;
     const directory = join(options.directory, "guest-table");
     this.#driver = new PolicyDriver(
-      { table: GUEST_TABLE, nft: options.nft, directory, refill: () => this.#router.refill },
+      {
+        table: GUEST_TABLE,
+        nft: options.nft,
+        directory,
+        clock: options.clock,
+        refill: () => this.#router.refill,
+      },
       options.names,
     );
     const { nft = ["nft"], conntrack = new Conntrack(nft), warn } = options;
@@ -127,6 +145,9 @@ export class NftablesGuestBackend implements GuestBackend {
     const resets = { inbound: RESET_KINDS.cutGuests, outbound: RESET_KINDS.cutGuestsOutbound };
     const { localAddresses = interfaceAddresses } = options;
     this.#ender = new ConnectionEnder({ ...options, conntrack, localAddresses, resets });
+    this.#alarm = new DeadlineAlarm(this.#driver.clock, (hasJumped) =>
+      this.#mutex.run(() => this.#followRules({ hasJumped })),
+    );
     const awaitsLink = () => this.survey.awaitsLink;
     this.#sources = new SourceChecks({
       directory: options.directory,
@@ -172,7 +193,11 @@ export class NftablesGuestBackend implements GuestBackend {
     ];
   }
 
-  async install(source: GuestTable): Promise<ReadonlyMap<BodyDigest, string>> {
+  install(source: GuestTable): Promise<ReadonlyMap<BodyDigest, string>> {
+    return this.#mutex.run(() => this.#readAndInstall(source));
+  }
+
+  async #readAndInstall(source: GuestTable): Promise<ReadonlyMap<BodyDigest, string>> {
     const before = this.#table;
     // A host has a route for each guest, so they are not read again for a mere change of policies.
     const keepsLinks =
@@ -198,9 +223,10 @@ export class NftablesGuestBackend implements GuestBackend {
     const { table, isCompiled } = plan;
     this.#connections ??= await this.#inheritConnections();
     if (before === undefined) await this.#connections.forget(await this.#losesQuarantine(source));
-    const rules = this.#connectionRules(source);
-    if (isCompiled && before && liftsQuarantine(before.source, source))
+    if (isCompiled && before && liftsQuarantine(before.source, source)) {
+      const rules = this.#connectionRules(tableAt(source, this.#driver.clock.read()));
       await this.#ender.release(rules, this.#connectionRules(before.source));
+    }
     await this.#connections.prepare(table.bindings);
     const update = this.#driver.installed === before ? plan.update : undefined;
     this.#firstPackets.pause();
@@ -241,16 +267,31 @@ export class NftablesGuestBackend implements GuestBackend {
     );
     await this.#guard.follow(this.#guardTable);
     await allowContainerHairpins(source, this.#network.netns);
-    if (source !== before?.source) {
-      const isNarrowed = this.#narrowing.follow(before?.source, source);
-      await this.#ender.follow(rules, !before ? "reloaded" : isNarrowed ? "narrowed" : "widened");
-    }
+    await this.#followRules({ isReloaded: !before });
     // This table leaves a subnet or an address to the port table only once that is in the kernel.
     const left = [...guests.shared, ...arrivingAddresses(source)];
     const taken = [...this.#ports.guardedSubnets, ...this.#ports.arriving];
     const isNew = (each: string) => ![...guardedSubnets, ...arriving].includes(each);
     const hasChanged = left.some((each) => taken.includes(each) && isNew(each));
     return hasChanged ? this.#install(source, options) : NONE_REFUSED;
+  }
+
+  /** Brings the timers and the open connections in line with the installed table, as it applies now. */
+  async #followRules({ isReloaded = false, hasJumped = false }): Promise<void> {
+    if (this.#table === undefined) return;
+    const [{ source, deadlines }, now] = [this.#table, this.#driver.clock.read()];
+    const [before, inForce] = [this.#inForce, deadlines.size > 0 ? tableAt(source, now) : source];
+    if (inForce === before && !isReloaded && deadlines.size === 0) return;
+    this.#inForce = inForce;
+    this.#alarm.set(deadlines, now);
+    try {
+      await this.#driver.keepTime(hasJumped);
+    } finally {
+      const isNarrowed = this.#narrowing.follow(before, inForce);
+      const change = isReloaded || !before ? "reloaded" : isNarrowed ? "narrowed" : "widened";
+      const untimed = inForce === source ? undefined : this.#connectionRules(source);
+      await this.#ender.follow(this.#connectionRules(inForce), change, untimed);
+    }
   }
 
   followFleet(addresses: FleetAddresses): void {
@@ -333,7 +374,11 @@ export class NftablesGuestBackend implements GuestBackend {
     return this.#driver.findDrift();
   }
 
-  async repairDrift(findings?: DriftFindings): Promise<DriftReport> {
+  repairDrift(findings?: DriftFindings): Promise<DriftReport> {
+    return this.#mutex.run(() => this.#repair(findings));
+  }
+
+  async #repair(findings: DriftFindings | undefined): Promise<DriftReport> {
     const table = this.#table;
     if (table === undefined) return NO_DRIFT;
     const report = await this.#driver.repair(table, findings);
@@ -342,16 +387,13 @@ export class NftablesGuestBackend implements GuestBackend {
     await this.#router.follow(this.#table ?? table, report.repaired > 0);
     const ports = await this.#ports.repair();
     await this.#firstPackets.repair();
-    if (report.repaired > 0) {
-      const rules = this.#connectionRules(table.source);
-      await this.#ender.follow(rules, "reloaded");
-    }
+    if (report.repaired > 0) await this.#followRules({ isReloaded: true });
     const detail = [report.detail, ports.detail].filter(Boolean).join("; ");
     return { repaired: report.repaired + ports.repaired, detail };
   }
 
   watch(changed: TableListener): () => void {
-    const watched = [this.#driver, this.#ports, this.#containers, this.#ender];
+    const watched = [this.#driver, this.#ports, this.#containers, this.#ender, this.#alarm];
     const stops = watched.map((each) => each.watch(changed));
     stops.push(
       this.#guard.activate(() => changed(false)),
@@ -363,7 +405,11 @@ export class NftablesGuestBackend implements GuestBackend {
   }
 
   async remove(): Promise<void> {
-    this.#table = undefined;
+    await this.#mutex.run(async () => {
+      this.#table = undefined;
+      this.#inForce = undefined;
+      this.#alarm.stop();
+    });
     this.#connections = undefined;
     await this.#ender.stop();
     await this.#guard.follow(undefined);
@@ -383,6 +429,7 @@ export class NftablesGuestBackend implements GuestBackend {
 
   /** Stops the backend's nft processes. The installed rules stay. */
   close(): void {
+    this.#alarm.stop();
     void this.#ender.stop();
     this.#guard.close();
     this.#driver.close();

@@ -9,7 +9,9 @@ import {
   baseChain,
   type Chain,
   familyOf,
+  formatTerms,
   GUEST_HOOKS,
+  joinRule,
   LEFT_TO_GUEST,
   type Rule,
   TO_RESOLVER,
@@ -119,8 +121,10 @@ function portRules(
     .filter(({ rule }) => covering.has(rule.id))
     .map(({ rule, setKey }) => ({
       rule,
-      peers: (sets.byKey.get(setKey)?.parts ?? []).map(
-        ({ family, name }) => `ct original ${family} saddr @${name}`,
+      peers: (sets.byKey.get(setKey)?.parts ?? []).flatMap(({ family, name }) =>
+        rule.times.map((time) =>
+          joinRule(`ct original ${family} saddr @${name}`, formatTerms(time)),
+        ),
       ),
     }));
   const content = matched.map(({ rule, peers }) => [rule.tier, rule.action, rule.id, peers]);

@@ -153,10 +153,13 @@ export function ruleMatches({ rule, direction, setKey }: GuestRule, sets: Matche
   const field = direction === "outbound" ? "daddr" : "saddr";
   const nameSets = rule.nameSets.filter(({ pattern }) => !sets.omitted.has(pattern));
   return [...(sets.byKey.get(setKey)?.parts ?? []), ...nameSets].flatMap(({ family, name }) =>
-    rule.terms[family].map((match): Term[] => [
-      { kind: "address", family, field, set: name },
-      ...match,
-    ]),
+    rule.terms[family].flatMap((match) =>
+      rule.times.map((time): Term[] => [
+        { kind: "address", family, field, set: name },
+        ...match,
+        ...time,
+      ]),
+    ),
   );
 }
 

@@ -90,6 +90,7 @@ export function createBackend(name: string, deps: BackendDeps): EnforcementBacke
         path: join(stateDir, SCRIPT_FILE),
         compile,
         checker: deps.checker,
+        clock: deps.clock,
       });
     default:
       throw new AgentError(

@@ -3,7 +3,7 @@ import { dirname } from "node:path";
 import { AgentError, systemCode } from "@ringwall/basics";
 import { replaceFile } from "@ringwall/files";
 import { DETAIL_LIMIT, RefusalClassifier } from "@ringwall/nftables";
-import { bodyDigest, type Canonical } from "@ringwall/rendered";
+import { bodyDigest, type Canonical, type DeadlineClock } from "@ringwall/rendered";
 import { type BodyDigest, EnforcementMode, type WorkloadPolicy } from "@ringwall/wire";
 import { type CompileOptions, compileNftables, NO_RULES } from "../table/compile.ts";
 import type {
@@ -21,6 +21,8 @@ export interface FileBackendOptions {
   readonly compile: CompileOptions;
   /** Checks the script if nft is available. If absent, scripts are not checked. */
   readonly checker?: NftChecker;
+  /** Tells when rules expire. Default: the system's clock. */
+  readonly clock?: DeadlineClock | undefined;
 }
 
 /** File in an agent's state directory that receives the script. */
@@ -132,7 +134,7 @@ export class FileBackend implements EnforcementBackend {
   #script(policy: Canonical<WorkloadPolicy>): string {
     if (this.#compiled?.policy !== policy) {
       const header = `# body ${bodyDigest(policy)}\n# mode ${policy.mode}\n`;
-      const script = header + compileNftables(policy, this.#options.compile);
+      const script = header + compileNftables(policy, this.#options.compile, this.#options.clock);
       this.#compiled = { policy, script };
     }
     return this.#compiled.script;

@@ -7,26 +7,34 @@ import {
   type LoadResult,
   type NftResponse,
   type Table,
-  type TableDriverOptions,
   type TableListener,
   type TableUpdate,
 } from "@ringwall/nftables";
+import { hasEnded } from "@ringwall/rendered";
+import { RuleAction } from "@ringwall/wire";
 import type { CompileOptions } from "../table/compile-options.ts";
 import { compileHostGuard } from "../table/flush-guard.ts";
 import type { Ruleset } from "../table/ruleset.ts";
-import { PolicyDriver } from "./policy-driver.ts";
+import { PolicyDriver, type PolicyDriverOptions } from "./policy-driver.ts";
 
-export interface HostDriverOptions extends TableDriverOptions {
+export interface HostDriverOptions extends PolicyDriverOptions {
   /** Returns the options of the latest ruleset. */
   readonly compile: () => CompileOptions;
   readonly warn?: ((message: string) => void) | undefined;
+}
+
+interface CompiledGuard {
+  readonly options: CompileOptions;
+  /** The number of the deny rules' deadlines that had passed. */
+  readonly ended: number;
+  readonly table: Table | undefined;
 }
 
 /** Drives the host's table. While it watches that table, it also holds the table's flush guard. */
 export class HostDriver extends PolicyDriver<Ruleset> {
   readonly guard: FlushGuard;
   readonly #compile: () => CompileOptions;
-  readonly #guards = new WeakMap<Ruleset, { options: CompileOptions; table: Table | undefined }>();
+  readonly #guards = new WeakMap<Ruleset, CompiledGuard>();
 
   constructor(options: HostDriverOptions, learner: NameLearner | undefined) {
     super(options, learner);
@@ -64,6 +72,13 @@ export class HostDriver extends PolicyDriver<Ruleset> {
     return report;
   }
 
+  override async keepTime(hasJumped = false): Promise<void> {
+    await super.keepTime(hasJumped);
+    const { installed } = this;
+    if (installed && this.#guards.get(installed)?.table !== this.#guardOf(installed))
+      await this.#followInstalled();
+  }
+
   override watch(changed: TableListener): () => void {
     const stops = [super.watch(changed), this.guard.activate(() => changed(false))];
     return () => {
@@ -86,8 +101,20 @@ export class HostDriver extends PolicyDriver<Ruleset> {
   }
 
   #guardOf(ruleset: Ruleset): Table | undefined {
-    const options = this.#compile();
-    const compile = () => ({ options, table: compileHostGuard(ruleset, options) });
-    return this.#guards.getOrInsertComputed(ruleset, compile).table;
+    const [options, now] = [this.#compile(), this.clock.read()];
+    const ended = [...ruleset.deadlines.values()].filter(
+      (each) => each.action === RuleAction.DENY && hasEnded(each, now),
+    ).length;
+    const known = this.#guards.get(ruleset);
+    if (known?.ended === ended) return known.table;
+    // The guard has no timers. Of the policy's rules, only those that deny can apply in it.
+    const rules = new Map(
+      [...ruleset.rules].filter(
+        ([, { rule }]) => rule.action !== RuleAction.DENY || !hasEnded(rule, now),
+      ),
+    );
+    const table = compileHostGuard({ ...ruleset, rules }, options);
+    this.#guards.set(ruleset, { options, ended, table });
+    return table;
   }
 }

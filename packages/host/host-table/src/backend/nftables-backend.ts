@@ -13,12 +13,13 @@ import {
   tableScript,
   toScript,
 } from "@ringwall/nftables";
-import { bodyDigest, type Canonical, ownRoutes } from "@ringwall/rendered";
+import { bodyDigest, type Canonical, hasDeadlines, ownRoutes, policyAt } from "@ringwall/rendered";
 import { ProblemKind, type WorkloadPolicy } from "@ringwall/wire";
-import { ConnectionEnder } from "../connections/connection-ender.ts";
+import { ConnectionEnder, type TableChange } from "../connections/connection-ender.ts";
 import type { ConnectionRules } from "../connections/connection-rules.ts";
 import { hostConnectionRules } from "../connections/host-rules.ts";
 import { narrows, releases } from "../connections/narrowing.ts";
+import { DeadlineAlarm } from "../deadlines/deadline-alarm.ts";
 import { BridgeQuarantine } from "../quarantine/bridge-table.ts";
 import { quarantineAgentChains } from "../quarantine/exemptions.ts";
 import { removeResetTables } from "../resets/connection-resetter.ts";
@@ -82,6 +83,7 @@ export class NftablesBackend implements EnforcementBackend {
   readonly #resets: RouteResetter;
   readonly #boot: BootScript;
   readonly #ender: ConnectionEnder;
+  readonly #alarm: DeadlineAlarm;
   /** Keeps `exemptAgent` from overlapping with the calls that plan or change the table. */
   readonly #mutex = new Semaphore(1);
   #compile: CompileOptions;
@@ -89,18 +91,23 @@ export class NftablesBackend implements EnforcementBackend {
   #checkedPlan: Plan | undefined;
   /** The policy that was installed or repaired last. */
   #policy: Canonical<WorkloadPolicy> | undefined;
+  /** The policy by which open connections are judged, in which the rules that have ended have no peers. */
+  #inForce: WorkloadPolicy | undefined;
   #problems: ProblemCauses = new Map();
   /** The last change of the exemptions in the kernel. */
   #exemptions: Exemptions | undefined;
 
   constructor(options: NftablesBackendOptions) {
-    const { directory, nft, warn, localAddresses = interfaceAddresses } = options;
+    const { directory, nft, warn, clock, localAddresses = interfaceAddresses } = options;
     const { conntrack = new Conntrack(nft ?? ["nft"]) } = options;
     this.#bridges = new BridgeQuarantine(options);
     this.#options = options;
     this.#compile = options.compile;
     const compile = () => this.#compile;
-    this.#driver = new HostDriver({ table: TABLE, nft, directory, compile, warn }, options.names);
+    this.#driver = new HostDriver(
+      { table: TABLE, nft, directory, compile, warn, clock },
+      options.names,
+    );
     this.#checker = new RulesetChecker(this.#driver, options.compile);
     this.#names = new NamesPublisher(options);
     const hasContainers = (): boolean => [...(options.guestAddresses?.() ?? [])].length > 0;
@@ -109,9 +116,10 @@ export class NftablesBackend implements EnforcementBackend {
     this.#udp = new SocketMover(conntrack, "udp", identify, own);
     this.#tcp = new SocketMover(conntrack, "tcp", identify, own);
     this.#resets = new RouteResetter(RESET_KINDS.routes, { nft, conntrack, identify, own, warn });
-    this.#boot = new BootScript(directory, this.#driver.kernel);
+    this.#boot = new BootScript(directory, this.#driver.kernel, this.#driver.clock);
     const resets = { inbound: RESET_KINDS.cut, outbound: RESET_KINDS.cutOutbound };
     this.#ender = new ConnectionEnder({ ...options, conntrack, localAddresses, resets });
+    this.#alarm = new DeadlineAlarm(this.#driver.clock, (hasJumped) => this.#onAlarm(hasJumped));
     this.deferred = this.#listDeferred();
   }
 
@@ -145,9 +153,10 @@ export class NftablesBackend implements EnforcementBackend {
       const checked = await this.#checkStructure(plan);
       if (!checked.ok) return checked;
       const { ruleset, update = isFirst ? planCreation(ruleset) : undefined } = plan;
-      const rules = this.#connectionRules(policy);
-      if (previous && releases(previous, policy))
+      if (previous && releases(previous, policy)) {
+        const rules = this.#connectionRules(policyAt(policy, this.#driver.clock.read()));
         await this.#ender.release(rules, this.#connectionRules(previous));
+      }
       const { ok, errorText, scope } = await this.#driver.install(ruleset, update);
       if (!ok) return this.#checker.refuse(ruleset, errorText);
       this.#checker.recordAccepted(ruleset);
@@ -157,8 +166,7 @@ export class NftablesBackend implements EnforcementBackend {
       await this.#tcp.follow(ofHost(policy));
       // The driver loads the whole table in place of an update only if that table is damaged.
       const isReloaded = !previous || !base || (plan.update !== undefined && scope === "table");
-      const change = isReloaded ? "reloaded" : narrows(previous, policy) ? "narrowed" : "widened";
-      await this.#ender.follow(rules, change);
+      await this.#followRules(policy, isReloaded ? "reloaded" : undefined);
       await this.#resets.follow(ofHost(policy));
       await this.#collectProblems();
       return { ok, detail: LOAD_DETAILS[scope] };
@@ -209,7 +217,11 @@ export class NftablesBackend implements EnforcementBackend {
   }
 
   async remove(): Promise<void> {
-    this.#policy = undefined;
+    await this.#mutex.run(async () => {
+      this.#policy = undefined;
+      this.#inForce = undefined;
+      this.#alarm.stop();
+    });
     await this.#ender.stop();
     await this.#driver.remove();
     await this.#bridges.remove();
@@ -255,8 +267,9 @@ export class NftablesBackend implements EnforcementBackend {
       const report = await this.#driver.repair(this.#rulesetOf(expected), findings);
       this.#policy = expected;
       await this.#followHost(expected);
-      if (report.repaired > 0)
-        await this.#ender.follow(this.#connectionRules(expected), "reloaded");
+      // Without drift, this catches up with the time that a suspended host has missed.
+      if (report.repaired > 0) await this.#followRules(expected, "reloaded");
+      else if (hasDeadlines(expected)) await this.#followRules(expected);
       const bridges = await this.#bridges.repair(expected);
       if (report.repaired > 0) await this.#udp.follow(ofHost(expected), true);
       await this.#resets.follow(ofHost(expected));
@@ -271,7 +284,9 @@ export class NftablesBackend implements EnforcementBackend {
   }
 
   watch(changed: TableListener): () => void {
-    const stops = [this.#driver, this.#bridges, this.#ender].map((each) => each.watch(changed));
+    const stops = [this.#driver, this.#bridges, this.#ender, this.#alarm].map((each) =>
+      each.watch(changed),
+    );
     // After a failure, the repair tries again and reports it.
     const follow = () => this.#followEngines().catch(() => changed(false));
     if (this.#options.engines) stops.push(this.#options.engines.watch(follow));
@@ -287,6 +302,7 @@ export class NftablesBackend implements EnforcementBackend {
 
   /** Stops the backend's nft processes. The installed rules stay. */
   close(): void {
+    this.#alarm.stop();
     void this.#ender.stop();
     this.#driver.close();
     this.#bridges.close();
@@ -340,7 +356,36 @@ export class NftablesBackend implements EnforcementBackend {
     const hasOtherNetworks = installed?.engineNetworks !== this.#compile.engineNetworks;
     if (!hasOtherNetworks && installed?.ownAddresses === this.#compile.ownAddresses) return;
     await this.#recompile(policy);
-    if (hasOtherNetworks) await this.#ender.follow(this.#connectionRules(policy), "narrowed");
+    if (hasOtherNetworks) await this.#followRules(policy, "narrowed");
+  }
+
+  /** Brings the timers and the open connections in line with the installed policy, as it applies now. */
+  async #followRules(
+    policy: Canonical<WorkloadPolicy>,
+    known?: TableChange,
+    hasJumped = false,
+  ): Promise<void> {
+    const now = this.#driver.clock.read();
+    const [before = policy, inForce] = [this.#inForce, policyAt(policy, now)];
+    this.#inForce = inForce;
+    this.#alarm.set(this.#driver.installed?.deadlines, now);
+    try {
+      await this.#driver.keepTime(hasJumped);
+    } finally {
+      const change = known ?? (narrows(before, inForce) ? "narrowed" : "widened");
+      const untimed = inForce === policy ? undefined : this.#connectionRules(policy);
+      await this.#ender.follow(this.#connectionRules(inForce), change, untimed);
+    }
+  }
+
+  #onAlarm(hasJumped: boolean): Promise<void> {
+    return this.#mutex.run(async () => {
+      const policy = this.#policy;
+      if (policy === undefined) return;
+      await this.#followRules(policy, undefined, hasJumped);
+      await this.#collectProblems();
+      await this.#updateBootScript(policy);
+    });
   }
 
   #followEngines(): Promise<void> {

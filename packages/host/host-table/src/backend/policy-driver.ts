@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from "node:util";
+import { AgentError } from "@ringwall/basics";
 import { type NameDemand, type NameLearner, nameSets } from "@ringwall/domain-names";
 import {
   type DriftFindings,
@@ -12,28 +13,79 @@ import {
   type TableDriverOptions,
   type TableUpdate,
 } from "@ringwall/nftables";
+import type { DeadlineClock } from "@ringwall/rendered";
+import { SYSTEM_CLOCK } from "../deadlines/system-clock.ts";
+import { TableTimers, TOLERANCE_MS } from "../deadlines/table-timers.ts";
 import { DNS_CLIENT_SETS } from "../table/dns-clients.ts";
 import { NO_DEMAND, type PolicyTable } from "../table/name-demand.ts";
 import { byAddress, fillScript, type ListedSets, readNameElements } from "./name-elements.ts";
 
+export interface PolicyDriverOptions extends TableDriverOptions {
+  /** Tells when rules expire. Default: the system's clock. */
+  readonly clock?: DeadlineClock | undefined;
+}
+
 /**
- * Drives a table that can have name sets. No load loses their addresses, with or without a learner.
- * An update that leaves the demand as it is does not involve the learner.
+ * Drives a table that can have name sets and timers. No load loses the sets' addresses, with or without a
+ * learner, and each gives the timers the time that remains. An update that leaves the demand as it is does
+ * not involve the learner.
  */
 export class PolicyDriver<Model extends PolicyTable> extends TableDriver<Model> {
+  readonly clock: DeadlineClock;
+  readonly #timers: TableTimers;
   readonly #name: string;
   readonly #learner: NameLearner | undefined;
   #demand = NO_DEMAND;
 
-  constructor(options: TableDriverOptions, learner: NameLearner | undefined) {
+  constructor(options: PolicyDriverOptions, learner: NameLearner | undefined) {
     super(options);
+    this.clock = options.clock ?? SYSTEM_CLOCK;
+    this.#timers = new TableTimers(this.clock);
     this.#name = options.table;
     this.#learner = learner;
   }
 
   override async load(table: Model, update?: TableUpdate): Promise<LoadResult> {
-    const { names } = table;
     const base = update === undefined || update.scope === "table" ? undefined : this.installed;
+    const timed = base && update ? this.#timers.prepare(base, table, update) : update;
+    const startedMs = performance.now();
+    let result: LoadResult | undefined;
+    try {
+      result = await this.#loadNamed(table, base, timed);
+      return result;
+    } finally {
+      // A timer starts when the kernel gets it, so a slow load makes it late.
+      const isLate = performance.now() - startedMs > TOLERANCE_MS;
+      const setsTimers = base === undefined || timed !== update;
+      if (setsTimers && (isLate || !result?.ok)) this.#timers.distrust();
+    }
+  }
+
+  /** Replaces the timers if they have become wrong. It must not overlap with a load. */
+  async keepTime(hasJumped = false): Promise<void> {
+    if (hasJumped) this.#timers.distrust();
+    const table = this.installed;
+    if (table === undefined || !this.#timers.areWrong(table)) return;
+    try {
+      const { ok, errorText } = await this.run(this.#timers.replace(table));
+      if (!ok)
+        throw new AgentError("backend-unavailable", `rules' timers can't be set: ${errorText}`);
+    } catch (thrown) {
+      this.#timers.distrust();
+      throw thrown;
+    }
+  }
+
+  protected override refill(table: Model): string {
+    return super.refill(table) + this.#timers.replace(table);
+  }
+
+  async #loadNamed(
+    table: Model,
+    base: Model | undefined,
+    update: TableUpdate | undefined,
+  ): Promise<LoadResult> {
+    const { names } = table;
     if (isDeepStrictEqual(base?.names, names)) return super.load(table, update);
     const existing = new Set(base?.names.patterns);
     const created = names.patterns.filter((pattern) => !existing.has(pattern));
@@ -52,6 +104,7 @@ export class PolicyDriver<Model extends PolicyTable> extends TableDriver<Model> 
     try {
       const found = findings ?? (await this.findDrift());
       const report = await super.repair(table, found);
+      if (report.repaired === 0 && found.members) this.#timers.compare(table, found.members);
       if (table.names.patterns.length === 0) return report;
       // A reload keeps the name sets as it finds them.
       const { members } = report.repaired > 0 ? ((await this.lister.listSets()) ?? {}) : found;

@@ -88,15 +88,22 @@ export class ConnectionEnder implements DeferredOperation {
     return this.#release(next, [previous]);
   }
 
-  /** Call it after each load. Unless the host is busy, it resolves once the denied connections carry no data. */
-  async follow(rules: ConnectionRules, change: TableChange): Promise<void> {
+  /**
+   * Call it after each load, and when a rule ends. Unless the host is busy, it resolves once the denied connections
+   * carry no data. `untimed` also has the rules that have ended, which may have admitted connections before a start.
+   */
+  async follow(
+    rules: ConnectionRules,
+    change: TableChange,
+    untimed?: ConnectionRules,
+  ): Promise<void> {
     const previous = this.#rules;
     this.#rules = rules;
     if (change === "reloaded") this.#open.forgetSockets();
     const endsAll = this.#options.cutEstablished !== false;
     const isWanted = change === "reloaded" || (change === "narrowed" && endsAll);
     if (!isWanted || !rules.isEnforcing) return;
-    const stopped = this.#request(previous ? [previous] : []);
+    const stopped = this.#request([untimed, previous].filter((each) => each !== undefined));
     if (!this.#isBusyHost) await stopped;
   }
 

@@ -2,7 +2,7 @@
 import type { NameLearner } from "@ringwall/domain-names";
 import { connectionKey, connectionOf } from "@ringwall/nftables";
 import type { Checker, Filter } from "./connection-rules.ts";
-import { type Case, findReleased, judge, judgeByName } from "./judge.ts";
+import { type Case, findReleased, findTemporary, judge, judgeByName } from "./judge.ts";
 import type { OpenConnection, OpenConnections } from "./open-connections.ts";
 
 /** Connections are judged this many at a time, so that the allowed ones take no memory. */
@@ -56,6 +56,9 @@ export async function findDenied(search: Search): Promise<{ denials: Denial[]; t
     ({ filter }) => scope === "released" || !filter.isStandIn,
   );
   const verdicts = judge(judged);
+  const sessions = [...verdicts].flatMap(([each, verdict]) => (verdict === "session" ? each : []));
+  for (const each of new Set(sessions).difference(findTemporary(sessions, earlier)))
+    verdicts.delete(each);
   const byName = [...verdicts].flatMap(([each, verdict]) => (verdict === "by-name" ? each : []));
   const addresses = [...new Set(byName.map(({ connection }) => connection.callee))];
   const known = addresses.length > 0 ? await names?.namesOf(addresses) : undefined;
@@ -84,7 +87,7 @@ export function findDeniedBothWays(
   );
   const cases = casesOf([...mirrors.keys()], rules);
   const denied = [...judge([...cases.keys()])].flatMap(([each, verdict]) =>
-    verdict === "unsure" ? [] : (cases.get(each) ?? []),
+    verdict === "unsure" || verdict === "session" ? [] : (cases.get(each) ?? []),
   );
   return new Set(denied.flatMap((mirror) => mirrors.get(mirror) ?? []));
 }

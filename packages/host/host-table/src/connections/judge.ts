@@ -10,8 +10,11 @@ import {
 import {
   type BodyRule,
   bodyRules,
+  canonical,
   coversPort,
+  policyAt,
   quarantineRole,
+  type TimeBounds,
   withExpiredPeers,
   withRules,
 } from "@ringwall/rendered";
@@ -33,8 +36,9 @@ export interface Case extends Check {
 /**
  * - `unsure`: only the kernel can tell, by the sender's user or by the packet's type.
  * - `by-name`: only a rule with domains can allow it. `judgeByName` decides.
+ * - `session`: no rule allows it, but it may have come through a fallback port. `findTemporary` decides.
  */
-export type Verdict = "denied" | "unsure" | "by-name";
+export type Verdict = "denied" | "unsure" | "by-name" | "session";
 
 /** The names that resolvers have given to addresses. */
 export type Names = ReadonlyMap<string, readonly string[]>;
@@ -45,6 +49,11 @@ const rulesById = memoize(
 
 const quarantinesOf = memoize((policy: WorkloadPolicy) =>
   withRules(policy, bodyRules(policy).filter(quarantineRole)),
+);
+
+const END_OF_TIME: TimeBounds = { earliestMs: Infinity, latestMs: Infinity };
+const lastingRulesOf = memoize((policy: WorkloadPolicy) =>
+  withExpiredPeers(policyAt(canonical(policy), END_OF_TIME)),
 );
 
 /** Returns the cases that the rules may not allow, each with its verdict. */
@@ -77,6 +86,17 @@ export function judgeByName(
   return new Set([...unchecked, ...passed]);
 }
 
+/** Returns the cases that some `earlier` rules have allowed only through a rule that expires. */
+export function findTemporary(cases: readonly Case[], earlier: readonly Checker[]): Set<Case> {
+  const isAllowed = ({ verdict }: FlowEvaluation) => verdict === FlowVerdict.ALLOWED;
+  return new Set(
+    earlier.flatMap((rules) => {
+      const lasting = findByEarlier(cases, [rules], { rulesOf: lastingRulesOf }, isAllowed);
+      return [...findByEarlier(cases, [rules], {}, isAllowed).difference(lasting)];
+    }),
+  );
+}
+
 /** Returns the cases that a quarantine of some `earlier` rules has cut. */
 export function findReleased(cases: readonly Case[], earlier: readonly Checker[]): Set<Case> {
   const exemptOf = ({ exempt, spared }: Filter) => [...exempt, ...spared];
@@ -94,7 +114,7 @@ function verdictOf(each: Case, { verdict, deniedBy }: FlowEvaluation): Verdict |
   // A quarantine's own chains hold its connections, and a release lets the allowed ones resume.
   if (rule !== undefined && quarantineRole(rule)) return undefined;
   if (each.isLeftToGuest && rule?.tier !== RuleTier.ADMIN) return undefined;
-  if (isFallbackSession(each) && !isWritten(rule)) return undefined;
+  if (isFallbackSession(each) && !isWritten(rule)) return "session";
   return isDhcp(each) ? "unsure" : "denied";
 }
 

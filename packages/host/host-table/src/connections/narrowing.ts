@@ -10,7 +10,7 @@ import {
 import { EnforcementMode, RuleAction, type WorkloadPolicy } from "@ringwall/wire";
 import { deniedPeers } from "../quarantine/denied-peers.ts";
 
-/** False if `to` keeps every connection that `from` does. */
+/** False if `to` keeps every connection that `from` does. It ignores deadlines, so pass the results of `policyAt`. */
 export function narrows(from: WorkloadPolicy, to: WorkloadPolicy): boolean {
   if (from === to || to.mode !== EnforcementMode.ENFORCED) return false;
   if (from.mode !== EnforcementMode.ENFORCED) return true;
@@ -21,7 +21,12 @@ export function narrows(from: WorkloadPolicy, to: WorkloadPolicy): boolean {
     if (before === undefined ? rule.action !== RuleAction.ALLOW : narrowsRule(before, rule))
       return true;
   }
-  return former.values().some(({ action }) => action !== RuleAction.DENY);
+  return former
+    .values()
+    .some(
+      ({ action, peerCidrs, domains }) =>
+        action !== RuleAction.DENY && (peerCidrs.length > 0 || domains),
+    );
 }
 
 /** True if `to` can deny a connection that only the quarantines of `from` cut. Without `to`, all is denied. */
@@ -39,8 +44,8 @@ export function releases(from: WorkloadPolicy, to: WorkloadPolicy | undefined): 
 
 function narrowsRule(from: BodyRule, to: BodyRule): boolean {
   if (from === to) return false;
-  const { peerCidrs: before, ...shape } = from;
-  const { peerCidrs: after, ...nextShape } = to;
+  const { peerCidrs: before, expiresUnixS: _, ...shape } = from;
+  const { peerCidrs: after, expiresUnixS: __, ...nextShape } = to;
   if (!isDeepStrictEqual(shape, nextShape) && !allowsMore(from, to)) return true;
   // The peers of a `BodyRule` are canonical.
   const change = setDifference(
@@ -55,7 +60,13 @@ function narrowsRule(from: BodyRule, to: BodyRule): boolean {
 
 /** True for an allow rule that has only gained ports or domains. */
 function allowsMore(from: BodyRule, to: BodyRule): boolean {
-  const rest = ({ peerCidrs: _, ports: __, domains: ___, ...others }: BodyRule) => others;
+  const rest = (rule: BodyRule) => ({
+    ...rule,
+    peerCidrs: [],
+    ports: [],
+    domains: [],
+    expiresUnixS: 0,
+  });
   const hasRange = ({ start, end }: BodyRule["ports"][number]) =>
     to.ports.some((range) => range.start <= start && end <= range.end);
   return (

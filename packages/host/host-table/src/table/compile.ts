@@ -4,6 +4,7 @@ import {
   bodyDigest,
   type Canonical,
   canonical,
+  type DeadlineClock,
   ownRoutes,
   readAdmittedProjects,
 } from "@ringwall/rendered";
@@ -16,6 +17,9 @@ import {
   type WorkloadPolicy,
   WorkloadPolicySchema,
 } from "@ringwall/wire";
+import { storedScript } from "../deadlines/stored-script.ts";
+import { SYSTEM_CLOCK } from "../deadlines/system-clock.ts";
+import { deadlinesOf, timerSets } from "../deadlines/timers.ts";
 import { directChains } from "../direct/direct-chains.ts";
 import { deniedPeers } from "../quarantine/denied-peers.ts";
 import { hostQuarantineChains } from "../quarantine/host-chains.ts";
@@ -80,6 +84,7 @@ export function compileRuleset(
   };
   const compiled = compileRuleChains(rules, layout, former);
   const routes = routeCompilerOf(options)(ownRoutes(policy));
+  const deadlines = deadlinesOf(rules);
   const denials = deniedPeers(policy);
   const fixed = fixedChains(policy.mode, layout, options);
   const bindsConnections = layout.hasInterfaces && policy.mode === EnforcementMode.ENFORCED;
@@ -95,7 +100,8 @@ export function compileRuleset(
     ],
     names: patterns.length === 0 ? NO_DEMAND : { ...NO_DEMAND, patterns },
     named,
-    dynamicSets: [...dynamicSets(layout, options), ...named.sets],
+    deadlines,
+    dynamicSets: [...dynamicSets(layout, options), ...named.sets, ...timerSets(deadlines)],
     chains: [
       ...compiled.chains,
       ...(options.isNode && denials.length > 0 ? sparingTunnelledNats(fixed) : fixed),
@@ -119,13 +125,15 @@ export function compileRuleset(
 
 /**
  * Returns the nft script that applies a policy by replacing the table `inet ringwall` in one
- * transaction. Throws the same errors as `compileRuleset`.
+ * transaction. Throws the same errors as `compileRuleset`. `storedScript` explains the rules with deadlines.
  */
 export function compileNftables(
   policy: Canonical<WorkloadPolicy>,
   options: CompileOptions,
+  clock: DeadlineClock = SYSTEM_CLOCK,
 ): string {
-  return fullScript(compileRuleset(policy, options));
+  const ruleset = compileRuleset(policy, options);
+  return storedScript(fullScript(ruleset), ruleset, clock.read());
 }
 
 function dynamicSets(

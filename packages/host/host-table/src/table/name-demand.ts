@@ -2,12 +2,14 @@
 import { isDeepStrictEqual } from "node:util";
 import { learningChains, type NameDemand, nameSets } from "@ringwall/domain-names";
 import type { Chain, DynamicSet, Table } from "@ringwall/nftables";
+import type { Deadlines } from "../deadlines/timers.ts";
 import type { PolicyRule } from "./policy-rules.ts";
 
 /** A table that holds policies. */
 export interface PolicyTable extends Table {
   readonly names: NameDemand;
   readonly named: NameParts;
+  readonly deadlines: Deadlines;
 }
 
 /** The sets of some patterns, and the chains that fill them. */

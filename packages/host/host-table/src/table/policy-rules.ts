@@ -22,9 +22,11 @@ import {
   RuleAction,
   type WorkloadPolicy,
 } from "@ringwall/wire";
+import { deadlineTerms } from "../deadlines/timers.ts";
 
 /** A rule of a policy, with the nft fragments that do not depend on its peers. */
-export interface PolicyRule extends Pick<BodyRule, "direction" | "action" | "tier" | "order"> {
+export interface PolicyRule
+  extends Pick<BodyRule, "direction" | "action" | "tier" | "order" | "expiresUnixS"> {
   readonly id: string;
   readonly traffic: ProtocolPorts;
   readonly peers: readonly string[];
@@ -46,6 +48,8 @@ export interface PolicyRule extends Pick<BodyRule, "direction" | "action" | "tie
   readonly published: Readonly<Record<Family, readonly string[]>>;
   /** Alternative matches for the server's segments of a TCP connection. */
   readonly reversed: readonly string[];
+  /** Alternative matches for the time in which the rule applies. Each of its nft rules needs one. */
+  readonly times: readonly (readonly Term[])[];
   /** True if the rule is limited to some TCP, UDP or SCTP ports. */
   readonly hasPorts: boolean;
   /** True if all its matches are limited to some of the host's interfaces. */
@@ -70,7 +74,7 @@ export const toPolicyRule = memoize((rule: BodyRule): PolicyRule => {
     throw inexpressible(`protocol ${protocol} of rule "${id}" is not known`);
   }
   const traffic = { protocol, ports };
-  const { interfaces, domains = [] } = rule;
+  const { interfaces, domains = [], expiresUnixS } = rule;
   // Unlike `iif`, a name needs no interface at load time. A list with a prefix would be an interval set.
   const through = (field: "iifname" | "oifname", all: readonly string[]) =>
     interfaces?.flatMap((name) => all.map((match) => joinRule(`${field} "${name}"`, match))) ?? all;
@@ -99,12 +103,23 @@ export const toPolicyRule = memoize((rule: BodyRule): PolicyRule => {
     action,
     tier,
     order,
+    ...(expiresUnixS && { expiresUnixS }),
+    times: deadlineTerms(rule),
     peers,
     domains,
     nameSets: domains.flatMap((pattern) =>
       FAMILIES.map((family) => ({ name: nameSetName(pattern, family), pattern, family })),
     ),
-    shape: JSON.stringify([id, direction, action, tier, traffic, interfaces, domains]),
+    shape: JSON.stringify([
+      id,
+      direction,
+      action,
+      tier,
+      traffic,
+      interfaces,
+      domains,
+      expiresUnixS,
+    ]),
     comment: toNftComment(id),
     matches: arriving((family) => terms[family].map(formatTerms)),
     terms,

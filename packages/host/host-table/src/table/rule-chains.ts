@@ -2,6 +2,7 @@ import {
   type AddressSet,
   type Chain,
   FAMILIES,
+  formatTerms,
   joinRule,
   peerCover,
   REDIRECTED_HERE,
@@ -15,7 +16,7 @@ import { LOAD_GUARD_SETS, typedLoadGuard } from "./load-guard.ts";
 import type { NameParts } from "./name-demand.ts";
 import type { PolicyRule } from "./policy-rules.ts";
 import { REVERSED_INBOUND, REVERSED_OUTBOUND, reversedChains } from "./reversed-chains.ts";
-import { type CompiledRule, PATHS, type PacketPath, peerMatch } from "./ruleset.ts";
+import { type CompiledRule, PATHS, type PacketPath, type PeerSet, peerMatch } from "./ruleset.ts";
 import { formatChain, jumpTo, type NamedRules, Sections } from "./sections.ts";
 
 /** The four nftables sets that can hold the peers of a rule. */
@@ -93,15 +94,20 @@ export function compileRuleChains(
       const matches = rule.matches[family];
       if (matches.length === 0 || (elements.length === 0 && keep?.has(name) !== true)) continue;
       addressSets.push({ name, type, interval, elements, action });
-      sets.push({ name, family });
+      sets.push(...timed({ name, family }, rule));
     }
-    sets.push(...rule.nameSets);
+    sets.push(...rule.nameSets.flatMap((set) => timed(set, rule)));
   }
   if (layout.hasDenyOrPass) addressSets.push(...LOAD_GUARD_SETS);
   const compiled = [...rules.values()];
   const isReusable = ruleChains !== undefined && hasSameChains([...before.values()], compiled);
   const chains = isReusable ? ruleChains : buildChains(compiled, layout);
   return { chains, addressSets, rules, ruleIds };
+}
+
+/** Every path matches a rule's peers with `peerMatch`, so a set that carries the deadline ends the rule on all of them. */
+function timed(set: PeerSet, { expiresUnixS, times }: PolicyRule): PeerSet[] {
+  return expiresUnixS ? times.map((terms) => ({ ...set, time: formatTerms(terms) })) : [set];
 }
 
 function hasSameChains(before: readonly CompiledRule[], after: readonly CompiledRule[]): boolean {

@@ -114,11 +114,14 @@ export const NFPROTO = { ip: "ipv4", ip6: "ipv6" } as const;
 export interface PeerSet {
   readonly name?: string;
   readonly family: Family;
+  /** One of the `times` of a rule with a deadline, in nft's syntax. */
+  readonly time?: string;
 }
 
-/** Returns the nft match for the address in `field` being one of these peers. */
-export function peerMatch({ name, family }: PeerSet, field: string): string {
-  return name === undefined ? `meta nfproto ${NFPROTO[family]}` : `${field} @${name}`;
+/** Returns the nft match for the address in `field` being one of these peers, while their rule applies. */
+export function peerMatch({ name, family, time }: PeerSet, field: string): string {
+  const peer = name === undefined ? `meta nfproto ${NFPROTO[family]}` : `${field} @${name}`;
+  return time === undefined ? peer : `${peer} ${time}`;
 }
 
 /** A compiled policy. */

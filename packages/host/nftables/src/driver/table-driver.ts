@@ -165,7 +165,7 @@ export class TableDriver<Model extends Table = Table> {
     if (paused !== undefined || !keepsStructure) await before?.reference.reading;
     const tracker = this.#monitor?.tracker;
     if (scope === "table") this.kernel.forgetAddresses();
-    const refill = scope === "table" ? scriptCommands(this.#options.refill?.() ?? "") : [];
+    const refill = scope === "table" ? scriptCommands(this.refill(table)) : [];
     const filled = transactions.map((transaction) => [...transaction, ...refill]);
     const steps = staging ? [...staging.before, ...filled, ...staging.after] : filled;
     // If nft does not answer or stops halfway, the next load must be a full one.
@@ -249,6 +249,11 @@ export class TableDriver<Model extends Table = Table> {
       if (!ok) throw new AgentError("backend-unavailable", `drift can't be repaired: ${errorText}`);
     }
     return { repaired: found.length, detail: found.join("; ").slice(0, DETAIL_LIMIT) };
+  }
+
+  /** Returns the commands that join each transaction that replaces the table. */
+  protected refill(_table: Model): string {
+    return this.#options.refill?.() ?? "";
   }
 
   /** Gives up what the driver knows of the kernel, so that the next load is a full one. */

@@ -65,6 +65,8 @@ export interface EvaluatedFlow extends FlowKey {
   readonly dialledPort?: number;
   /** The names of an outbound flow's destination. */
   readonly names?: readonly string[];
+  /** The Unix time of the flow's last call, which a rule that had ended did not decide. Default: deadlines are ignored. */
+  readonly lastS?: number;
 }
 
 /** The flow sources that a peer list covers fully, and those that it covers partly. */
@@ -180,13 +182,15 @@ function possiblePorts(flow: FlowKey, rules: readonly ProtocolPorts[]): number[]
 }
 
 function evaluateClass(
-  { traffic, exemptions, rules }: TrafficClass,
+  { traffic, exemptions, rules: all }: TrafficClass,
   flow: EvaluatedFlow,
   coverageOf: (rule: BodyRule) => SourceCoverage,
 ): FlowEvaluation {
   const exempts = (share: keyof SourceCoverage) =>
     exemptions.some((each) => coverageOf(each)[share].has(sourceCidr(flow)));
   if (exempts("whole")) return EXEMPT;
+  const { lastS = 0 } = flow;
+  const rules = all.filter(({ expiresUnixS }) => !expiresUnixS || lastS < expiresUnixS);
   const own = rules.filter(({ id }) => id !== FALLBACK_RULE_ID);
   const byRules = evaluateRules(traffic, own, flow, coverageOf);
   if (byRules.verdict === FlowVerdict.ALLOWED) return byRules;

@@ -5,12 +5,13 @@ import type { Family, PortRange, Rule, Term, Verdict } from "../table/rule.ts";
 import { DATA, KEY_TYPE, LIST_ITEM, VERDICT_CODE } from "./messages.ts";
 
 const REGISTER = { verdict: 0, data: 1 } as const;
-const OPERATOR = { equal: 0, unequal: 1, atMost: 3, atLeast: 5 } as const;
-const META_KEY = { family: 15, protocol: 16 } as const;
+const OPERATOR = { equal: 0, unequal: 1, below: 2, atMost: 3, atLeast: 5 } as const;
+const META_KEY = { mark: 3, family: 15, protocol: 16, time: 30 } as const;
 const CT_KEY = { state: 0, direction: 1, status: 2, labels: 13 } as const;
 const HEADER = { network: 1, transport: 2 } as const;
 const INVERTED_LOOKUP = 1;
 const RANGE_UNEQUAL = 1;
+const TO_NETWORK_ORDER = 1;
 /** From linux/netfilter/nf_conntrack_common.h. */
 const CT_BITS = { confirmed: 0x8, establishedOrRelated: 0x6 } as const;
 const LABEL_BYTES = 16;
@@ -94,6 +95,12 @@ export function encodeExpressions({ terms }: Rule, addList: AddList): Buffer[] {
           expression("immediate", number(1, REGISTER.data), value(2, encodeLabel(term.bit))),
           expression("ct", number(2, CT_KEY.labels), number(4, REGISTER.data)),
         ];
+      case "before":
+        return matchTimeBefore(term.unixS);
+      case "member": {
+        const constant = maskBits(Buffer.alloc(4), encodeHostOrder(term.key));
+        return [loadMeta(META_KEY.mark), constant, lookUp(term.set)];
+      }
       case "counter":
         return [expression("counter")];
       case "text":
@@ -128,19 +135,39 @@ function matchConnection(state: Extract<Term, { kind: "connection" }>["is"]): Bu
 /** Compares some bits of a conntrack value with zero. */
 function matchBits(key: number, mask: Buffer, operator: number): Buffer[] {
   const zero = Buffer.alloc(mask.length);
+  return [loadConntrack(key), maskBits(mask, zero), compare(operator, zero)];
+}
+
+function maskBits(mask: Buffer, flipped: Buffer): Buffer {
   const registers = [number(1, REGISTER.data), number(2, REGISTER.data)];
+  return expression(
+    "bitwise",
+    ...registers,
+    number(3, mask.length),
+    value(4, mask),
+    value(5, flipped),
+  );
+}
+
+/** The kernel compares bytes, so the nanoseconds must be big-endian. */
+function matchTimeBefore(unixS: number): Buffer[] {
+  const limit = Buffer.alloc(8);
+  limit.writeBigUInt64BE(BigInt(unixS) * 1_000_000_000n);
+  const registers = [number(1, REGISTER.data), number(2, REGISTER.data)];
+  const sizes = [number(4, limit.length), number(5, limit.length)];
   return [
-    loadConntrack(key),
-    expression("bitwise", ...registers, number(3, mask.length), value(4, mask), value(5, zero)),
-    compare(operator, zero),
+    loadMeta(META_KEY.time),
+    expression("byteorder", ...registers, number(3, TO_NETWORK_ORDER), ...sizes),
+    compare(OPERATOR.below, limit),
   ];
 }
 
 function matchMeta(key: number, byte: number): Buffer[] {
-  return [
-    expression("meta", number(1, REGISTER.data), number(2, key)),
-    compare(OPERATOR.equal, Buffer.of(byte)),
-  ];
+  return [loadMeta(key), compare(OPERATOR.equal, Buffer.of(byte))];
+}
+
+function loadMeta(key: number): Buffer {
+  return expression("meta", number(1, REGISTER.data), number(2, key));
 }
 
 function matchRange({ start, end }: PortRange): Buffer[] {

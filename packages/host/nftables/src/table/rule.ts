@@ -43,6 +43,10 @@ export type Term =
   | { readonly kind: "icmp"; readonly name: IcmpName; readonly types: readonly number[] }
   | { readonly kind: "connection"; readonly is: keyof typeof CONNECTION_MATCHES }
   | { readonly kind: "label" | "set label"; readonly bit: number }
+  /** The wall clock is before this Unix time. */
+  | { readonly kind: "before"; readonly unixS: number }
+  /** A set of marks has this key, whatever the packet is. */
+  | { readonly kind: "member"; readonly set: string; readonly key: number }
   | { readonly kind: "counter" }
   | Verdict
   /** Anything else, in nft's syntax. Only nft can load a rule that has it. */
@@ -94,6 +98,11 @@ function formatTerm(term: Term): string {
       return `ct label ${term.bit}`;
     case "set label":
       return `ct label set ${term.bit}`;
+    case "before":
+      return `meta time < ${term.unixS}`;
+    case "member":
+      // nft cannot look up a constant, so the mask turns the packet's mark into one.
+      return `meta mark & 0 | ${term.key} @${term.set}`;
     case "counter":
     case "accept":
     case "return":

@@ -1,4 +1,5 @@
 import { FIRST_CLOCK_SEED } from "./schedule/clock-steps.ts";
+import { FIRST_DEADLINE_SEED } from "./schedule/deadlines.ts";
 import { FIRST_GUEST_SEED } from "./schedule/guests.ts";
 import { FIRST_MARKER_SEED } from "./schedule/markers.ts";
 import { FIRST_ORDERED_SEED } from "./schedule/ordered-rules.ts";
@@ -179,6 +180,12 @@ export function corpus(): readonly CorpusEntry[] {
     ...Array.from({ length: 8 }, (_, index) => ({
       seed: FIRST_CLOCK_SEED + index,
       steps: 150,
+      partitions: 4,
+      singleServer: false,
+    })),
+    ...Array.from({ length: 8 }, (_, index) => ({
+      seed: FIRST_DEADLINE_SEED + index,
+      steps: 120,
       partitions: 4,
       singleServer: false,
     })),

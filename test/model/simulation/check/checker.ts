@@ -6,6 +6,7 @@ import type { SimBus } from "@ringwall/testkit";
 import { type Inputs, RenderBatchSchema } from "@ringwall/wire";
 import type { Host, HostWatcher } from "../host/host.ts";
 import { ConfigOracle } from "./config-oracle.ts";
+import { DeadlineChecks } from "./deadline-checks.ts";
 import { checkExpiry } from "./expiry-checks.ts";
 import { GuestChecks } from "./guest-checks.ts";
 import { hex, short } from "./hex.ts";
@@ -37,6 +38,7 @@ export class Checker implements HostWatcher {
   readonly hosts: HostChecks;
   readonly openings: OpeningChecks;
   readonly guests: GuestChecks;
+  readonly deadlines = new DeadlineChecks(() => this.#bus);
   readonly refusals = new RefusalChecks();
   readonly #histories: HistoryChecks | undefined;
   readonly #bus: SimBus;
@@ -59,6 +61,7 @@ export class Checker implements HostWatcher {
       names: bus.names,
       content: () => bus.stream("CONTENT"),
       versions: this.versions,
+      deadlines: this.deadlines,
     });
     this.openings = new OpeningChecks({ config: this.config, registry: this.registry });
     const { config, registry, renders, versions, openings, wide } = this;
@@ -93,6 +96,7 @@ export class Checker implements HostWatcher {
   }
 
   rebooted(host: Host): void {
+    this.deadlines.rebooted(host);
     this.guests.hosts.get(host.workload)?.rebooted();
   }
 
@@ -110,7 +114,8 @@ export class Checker implements HostWatcher {
   }
 
   /** Runs a host's time-based checks. Call it after virtual time has advanced. */
-  look(host: Host, isAgentThere: boolean): void {
+  look(host: Host, isAgentThere: boolean, skewMs: number): void {
+    this.deadlines.look(host, skewMs);
     this.openings.look(host, isAgentThere, this.#bus.nowMs);
   }
 

@@ -23,6 +23,8 @@ export interface TreeState {
   readonly id: string;
   readonly files: ReadonlyMap<string, TreeFile>;
   readonly configuration: Configuration;
+  /** The commit's time, by which its rules have ended. */
+  readonly timeMs: number;
   /** For each workload, the latest commit up to this one that took it out of enforced mode. */
   readonly weakened: ReadonlyMap<string, CommitPosition>;
 }
@@ -170,6 +172,12 @@ export class ConfigOracle {
     const weakened = new Map(this.#trees.get(hex(commit.parent))?.weakened);
     const place = { generation: this.#generation, configSequence: BigInt(sequence) };
     for (const workload of commit.weakens) weakened.set(workload, place);
-    this.#trees.set(id, { id, files, configuration: reading.configuration, weakened });
+    this.#trees.set(id, {
+      id,
+      files,
+      configuration: reading.configuration,
+      timeMs: Number(commit.timeUnixMs),
+      weakened,
+    });
   }
 }

@@ -4,6 +4,7 @@ import type { Names } from "@ringwall/streams";
 import type { SimStream } from "@ringwall/testkit";
 import { AckStatus, type Down, UpSchema } from "@ringwall/wire";
 import type { Host } from "../host/host.ts";
+import type { DeadlineChecks } from "./deadline-checks.ts";
 import { hex, short } from "./hex.ts";
 import { inputsText, isBelow } from "./inputs.ts";
 import { describeOpenness, opennessOf } from "./openness.ts";
@@ -16,6 +17,7 @@ export interface HostCheckDeps {
   readonly names: Names;
   readonly content: () => SimStream;
   readonly versions: VersionOracle;
+  readonly deadlines: DeadlineChecks;
 }
 
 interface Place {
@@ -88,6 +90,7 @@ export class HostChecks {
       throw new Violation("I1", `${words}, which is not on its disk and in force`);
     }
     this.#checkVerdicts(host, stored);
+    if (stored.body.case === "snapshot") this.#deps.deadlines.acknowledged(host, stored.body.value);
     const memory = this.#memoryOf(host);
     const { acked } = memory;
     if (acked !== undefined && isOlder({ epoch, version }, acked)) {

@@ -1,5 +1,6 @@
 import type { ActionName, Configuration, RuleSpec, WorkloadSpec } from "@ringwall/policy";
 import type { Inputs } from "@ringwall/wire";
+import { atTime } from "../../../support/oracle/deadlines.ts";
 import { renderByDefinition } from "../../../support/oracle/render.ts";
 import type { Host } from "../host/host.ts";
 import type { ConfigOracle, TreeState } from "./config-oracle.ts";
@@ -147,7 +148,7 @@ export class OpeningChecks {
       of: spec.id,
       spec: { ...spec, id: `${spec.id}_${index}`, presence: "live" as const, enforced: true },
     }));
-    const configuration = withUnitsOf(tree.configuration, forms);
+    const configuration = withUnitsOf(atTime(tree.configuration, tree.timeMs), forms);
     const open = new Map<string, Openness>();
     for (const variant of mostOpenVariants(configuration)) {
       const { heads } = renderByDefinition(

@@ -25,24 +25,40 @@ const known = new Map<string, Openness>();
 
 const results = new WeakMap<Table, Openness>();
 
+/** The matches of one nft rule that depend on time. */
+interface TimeMatch {
+  readonly fromS: number | undefined;
+  readonly beforeS: number | undefined;
+  readonly timer: { readonly set: string; readonly key: number } | undefined;
+}
+
+/** Decides whether they hold. */
+export type TimeMatcher = (match: TimeMatch) => boolean;
+
+const TIME = /^(?:meta time >= (\d+) )?(?:meta time < (\d+) )?(?:meta mark & 0 \| (\d+) @(\S+) )?/;
+
 /**
- * Returns the probes that an nftables table accepts, by evaluating its chains for all probes at
+ * Returns the probes that an nftables table accepts before any deadline, by evaluating its chains for all probes at
  * once. Throws RangeError for an expression it cannot parse, so that no rule is silently skipped.
  */
 export function passing(table: Table | undefined): Openness {
   if (table === undefined) return ALL_OPEN;
+  return results.getOrInsertComputed(table, () => passingAt(table, () => true));
+}
+
+/** Like `passing`, at some time. */
+export function passingAt(table: Table, holds: TimeMatcher): Openness {
+  const timed = { ...table, holds };
   const through = (chain: string) => {
-    const { accepted, left } = walk(table, chain, ONE_DIRECTION);
+    const { accepted, left } = walk(timed, chain, ONE_DIRECTION);
     return accepted | left;
   };
-  const open = results.get(table) ?? bothDirections(through("input"), through("output"));
-  results.set(table, open);
-  return open;
+  return bothDirections(through("input"), through("output"));
 }
 
 /** Evaluates one chain. Returns the probes it accepts and those that return to its caller. */
 function walk(
-  table: Table,
+  table: Table & { readonly holds: TimeMatcher },
   chain: string,
   packets: Openness,
 ): { readonly accepted: Openness; readonly left: Openness } {
@@ -52,7 +68,7 @@ function walk(
   for (const rule of table.chains.get(chain) ?? []) {
     const [, match = "", verdict = "", target] =
       /^(.*?)\s*(accept|drop|return|jump|goto)(?: (\S+))? comment /.exec(rule) ?? [];
-    const matched = verdict === "" ? 0n : left & matching(table, match);
+    const matched = verdict === "" ? 0n : left & timedMatching(table, match, table.holds);
     if (matched === 0n) continue;
     left &= ~matched;
     if (verdict === "accept") accepted |= matched;
@@ -65,6 +81,16 @@ function walk(
     }
   }
   return { accepted, left: left | returned };
+}
+
+function timedMatching(table: Table, match: string, holds: TimeMatcher): Openness {
+  const start = match.search(/meta (time|mark & 0) /);
+  if (start < 0) return matching(table, match);
+  const [whole = "", from, before, key, set] = TIME.exec(`${match.slice(start)} `) ?? [];
+  const [fromS, beforeS] = [from, before].map((each) => (each ? Number(each) : undefined));
+  const timer = set === undefined ? undefined : { set, key: Number(key) };
+  const rest = (match.slice(0, start) + match.slice(start + whole.length)).trim();
+  return holds({ fromS, beforeS, timer }) ? matching(table, rest) : 0n;
 }
 
 function matching(table: Table, match: string): Openness {

@@ -33,7 +33,7 @@ function renderAnew(tree: TreeState, registry: RegistryState): Render {
     const isEnded = isLaterCommit(tree.weakened.get(workload.id), registry.marks.get(workload.id));
     return isEnded ? { ...workload, enforced: false } : workload;
   });
-  const { heads } = renderByDefinition(tree.configuration, workloads);
+  const { heads } = renderByDefinition(tree.configuration, workloads, tree.timeMs);
   const bodies = new Map<string, string | undefined>();
   const unmarked: string[] = [];
   for (const [id, head] of heads) {

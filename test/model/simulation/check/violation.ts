@@ -1,6 +1,6 @@
 /** The invariants of the design, by number. */
 export type InvariantId =
-  `I${1 | 2 | 3 | 4 | 5 | 6 | 7 | 8 | 9 | 10 | 11 | 12 | 13 | 14}` | "crash";
+  `I${1 | 2 | 3 | 4 | 5 | 6 | 7 | 8 | 9 | 10 | 11 | 12 | 13 | 14 | 15}` | "crash";
 
 /** Description of each invariant. */
 export const INVARIANTS: Readonly<Record<InvariantId, string>> = {
@@ -18,6 +18,7 @@ export const INVARIANTS: Readonly<Record<InvariantId, string>> = {
   I12: "expiry or revocation never opens: what passes afterwards passed before",
   I13: "a guest is shown as synced only with a policy that its host has installed and stored",
   I14: "a guest's rules and wide sets are those of one full render",
+  I15: "a rule applies until its deadline and no longer, whatever happens to a host or its clock",
   crash: "no reducer throws",
 };
 

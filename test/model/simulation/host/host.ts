@@ -13,6 +13,8 @@ export interface HostProcess {
    * Signals that a promise the process awaits has resolved, so it must resume before time advances.
    */
   goesOn(): void;
+  /** The host's wall clock. */
+  wallMs(): number;
 }
 
 /** Observer of changes on a host. */
@@ -49,6 +51,8 @@ export class Host {
   #stored: { readonly bytes: Uint8Array; readonly down: Down } | undefined;
   /** Extra latency of each kernel or disk call, in milliseconds. */
   callMs = 0;
+  /** What the agent has stored of the time, and when. `isExact` ends with a reboot. */
+  time: { readonly unixMs: number; readonly atMs: number; readonly isExact: boolean } | undefined;
   /** Digests that the host's agent remembers refusing. */
   refused: readonly BodyDigest[] = [];
 
@@ -68,6 +72,7 @@ export class Host {
   /** Simulates a reboot: clears the kernel's ruleset and the files in `memory`. */
   restarted(): void {
     this.kernel.clear();
+    this.time &&= { ...this.time, isExact: false };
     if (this.guests !== undefined) this.guests.table = undefined;
     this.#watcher.rebooted(this);
     this.memory.restore(new Map());
@@ -117,6 +122,7 @@ export class Host {
   /** Reboots the host from a randomly chosen earlier disk image. */
   oldImage(chance: () => number): void {
     this.restarted();
+    this.time = undefined;
     this.disk.restore(this.#images[Math.floor(chance() * this.#images.length)] ?? new Map());
   }
 }

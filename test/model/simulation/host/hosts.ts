@@ -1,4 +1,5 @@
 import type { Host, HostProcess } from "./host.ts";
+import { useClock } from "./now.ts";
 import { ROOT } from "./paths.ts";
 
 /** The hosts and the clock of one simulated world. */
@@ -13,11 +14,7 @@ let running: HostProcess | undefined;
 /** Makes `site` the target of the agent's file, process and clock calls. */
 export function enter(site: Site): void {
   present = site;
-}
-
-/** Returns the current world's virtual time in milliseconds. */
-export function nowMs(): number {
-  return present.nowMs();
+  useClock(site.nowMs);
 }
 
 /** Notes whose promises run next, for the calls that name no path. */

@@ -1,9 +1,13 @@
+import { nowMs } from "./now.ts";
+
 /** A simulated nftables table. */
 export interface Table {
   /** Elements of each set. */
   readonly sets: ReadonlyMap<string, readonly string[]>;
   /** The declaration of each set, without its elements. */
   readonly types: ReadonlyMap<string, string>;
+  /** The virtual time at which each element with a timeout ends, by set and key. `sets` lacks those. */
+  readonly timers: ReadonlyMap<string, number>;
   /** Rules of each chain. */
   readonly chains: ReadonlyMap<string, readonly string[]>;
 }
@@ -20,7 +24,7 @@ export interface Change {
 export class NoSuchThing extends Error {}
 
 export const TABLE_NAME = "inet ringwall";
-const EMPTY: Table = { sets: new Map(), types: new Map(), chains: new Map() };
+const EMPTY: Table = { sets: new Map(), types: new Map(), chains: new Map(), timers: new Map() };
 
 /**
  * Applies an agent's nft script as one transaction and returns the resulting table. Throws
@@ -54,7 +58,7 @@ export function afterScript(before: Table | undefined, script: string): Table | 
 const SET = /^\s*set (\S+) \{(.*)\}$/;
 const CHAIN = /^\s*chain (\S+) \{$/;
 
-function declared({ sets, types, chains }: Table, lines: readonly string[]): Table {
+function declared({ sets, types, chains, timers }: Table, lines: readonly string[]): Table {
   const [allSets, allTypes, allChains] = [new Map(sets), new Map(types), new Map(chains)];
   for (let at = 0; at < lines.length; at += 1) {
     const line = lines[at] ?? "";
@@ -72,7 +76,7 @@ function declared({ sets, types, chains }: Table, lines: readonly string[]): Tab
       throw new RangeError(`the simulated nft does not know "${line}" in a table`);
     }
   }
-  return { sets: allSets, types: allTypes, chains: allChains };
+  return { sets: allSets, types: allTypes, chains: allChains, timers };
 }
 
 const CHANGE = /^(\w+ \w+) inet ringwall (\S+)(?: (\{.*\}))?$/;
@@ -91,8 +95,11 @@ export function afterChange(before: Table | undefined, { verb, name, elements }:
     ...table,
     sets: new Map(sets).set(name, change(sets.get(name) ?? refuse())),
   });
+  const timers = new Map([...table.timers].filter(([key]) => !key.startsWith(`${name} `)));
   switch (verb) {
     case "add element":
+      if (TIMEOUT.test(elements[0] ?? ""))
+        return sets.has(name) ? withTimers(table, name, elements) : refuse();
       return withElements((there) => [...new Set([...there, ...elements])]);
     case "delete element":
       return withElements((there) =>
@@ -101,9 +108,9 @@ export function afterChange(before: Table | undefined, { verb, name, elements }:
           : refuse(),
       );
     case "flush set":
-      return withElements(() => []);
+      return { ...withElements(() => []), timers };
     case "delete set":
-      return { ...table, sets: without(sets, name) ?? refuse() };
+      return { ...table, timers, sets: without(sets, name) ?? refuse() };
     case "flush chain":
       return chains.has(name) ? { ...table, chains: new Map(chains).set(name, []) } : refuse();
     case "add chain":
@@ -113,6 +120,19 @@ export function afterChange(before: Table | undefined, { verb, name, elements }:
     default:
       throw new RangeError(`the simulated nft does not know "${verb}"`);
   }
+}
+
+const TIMEOUT = /^(\d+) timeout (\d+)d(\d+)s(\d+)ms$/;
+
+/** Like an old kernel, it keeps the timeout of an element that is still there. */
+function withTimers(table: Table, set: string, elements: readonly string[]): Table {
+  const timers = new Map(table.timers);
+  for (const element of elements) {
+    const [key, days, seconds, ms] = (TIMEOUT.exec(element) ?? []).slice(1).map(Number);
+    const endMs = nowMs() + Number(days) * 86_400_000 + Number(seconds) * 1000 + Number(ms);
+    if ((timers.get(`${set} ${key}`) ?? 0) <= nowMs()) timers.set(`${set} ${key}`, endMs);
+  }
+  return { ...table, timers };
 }
 
 type Named = ReadonlyMap<string, readonly string[]>;

@@ -14,6 +14,7 @@ const MODULES: Readonly<Record<string, string>> = {
 };
 
 const TIME = `import { clearTimeout, performance, setTimeout } from "${here("time.ts")}"; `;
+const DEADLINE_TIME = `import { clearTimeout, Date, performance, setTimeout } from "${here("deadline-time.ts")}"; `;
 
 /**
  * Installs module hooks that run the unmodified agent on simulated hosts. Call it before importing
@@ -32,7 +33,7 @@ export function simulateHosts(): void {
       const { source } = result;
       if (!ON_HOSTS.test(url) || source === undefined || source === null) return result;
       const text = typeof source === "string" ? source : new TextDecoder().decode(source);
-      return { ...result, source: TIME + text };
+      return { ...result, source: (url.includes("/deadlines/") ? DEADLINE_TIME : TIME) + text };
     },
   });
 }

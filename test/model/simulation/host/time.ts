@@ -1,5 +1,5 @@
 // Replaces Node's clock and timers in the agent's code.
-import { nowMs } from "./hosts.ts";
+import { nowMs } from "./now.ts";
 
 export const performance = { now: nowMs };
 

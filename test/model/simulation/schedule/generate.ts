@@ -6,6 +6,7 @@ import {
   someClockStep,
   someHiddenRollback,
 } from "./clock-steps.ts";
+import { FIRST_DEADLINE_SEED, someDeadline, withRightServiceClocks } from "./deadlines.ts";
 import { type Dice, dice } from "./dice.ts";
 import { badFile, someDeclaration, someFile, someInventory, WORKLOADS } from "./estate.ts";
 import { FIRST_GUEST_SEED, someGuestChange } from "./guests.ts";
@@ -17,7 +18,7 @@ import { FIRST_SNAPSHOT_SEED, someSnapshotRestart } from "./snapshots.ts";
 
 type WeightedKind = Exclude<
   Action["kind"],
-  "visit" | "guest" | "miss-removal" | "clock" | "snapshot"
+  "visit" | "guest" | "miss-removal" | "clock" | "snapshot" | "timed"
 >;
 
 const SERVICES = ["registrar", "renderer", "keeper", "gateway"] as const;
@@ -157,6 +158,9 @@ const SNAPSHOT_SHARE = 0.3;
 /** Share of the moves that a seed with clock steps spends on them. */
 const CLOCK_SHARE = 0.08;
 
+/** Share of the moves that start an episode with rules that expire. */
+const DEADLINE_SHARE = 0.12;
+
 /** Longer than a lease lasts with short intervals. */
 const EXPIRY_MS = 50_000;
 
@@ -183,6 +187,8 @@ export function generate(seed: number, steps: number, singleServer: boolean): Se
   const returns = dice(seed, "returns");
   const clocks = dice(seed, "clocks");
   const snapshots = dice(seed, "snapshots");
+  const deadlines = dice(seed, "deadlines");
+  const hasDeadlines = seed >= FIRST_DEADLINE_SEED;
   const hasClockSteps = seed >= FIRST_CLOCK_SEED;
   const hasSnapshotRestarts = !hasClockSteps && seed >= FIRST_SNAPSHOT_SEED;
   const hasGuests = seed >= FIRST_GUEST_SEED;
@@ -197,7 +203,10 @@ export function generate(seed: number, steps: number, singleServer: boolean): Se
     const move = { action: usual, thenMs: someGap(chance) };
     // Accepting the state would also end a hold that a clock step has caused.
     const isSpared = seed % 2 === 0 && (mayCauseHold(usual) || usual.kind === "accept");
-    if (hasClockSteps && (clocks.random() < CLOCK_SHARE || isSpared)) {
+    if (hasDeadlines && deadlines.random() < DEADLINE_SHARE) {
+      const streams = deadlines.pick(LOSSES.filter((group) => group.includes("CONFIG")));
+      moves.push(...someDeadline(step, streams, deadlines));
+    } else if (hasClockSteps && (clocks.random() < CLOCK_SHARE || isSpared)) {
       const isRollback = seed % 2 === 1 && clocks.random() < 0.25;
       const everything = [...new Set(LOSSES.flat())];
       moves.push(...(isRollback ? someHiddenRollback(everything, clocks) : someClockStep(clocks)));
@@ -230,7 +239,9 @@ export function generate(seed: number, steps: number, singleServer: boolean): Se
     hasGuests,
     hasClockSteps,
     hasSnapshots,
-    moves: moves.slice(0, steps),
+    moves: moves
+      .slice(0, steps)
+      .map((move) => (hasDeadlines ? withRightServiceClocks(move) : move)),
   };
 }
 

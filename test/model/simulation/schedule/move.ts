@@ -5,10 +5,22 @@ import type { KernelTrouble } from "../host/kernel.ts";
 import type { Declaration, EstateFile, HostInventory } from "./estate.ts";
 import type { GuestChange } from "./guests.ts";
 
+/** A rule that ends `forMs` after it is committed. */
+export interface TimedRule {
+  /** A grant is committed once. The others stay in the declared tree, and are applied again. */
+  readonly kind: "grant" | "allow" | "deny" | "outbound";
+  readonly number: number;
+  readonly scope: string;
+  readonly peer: string;
+  readonly forMs: number;
+}
+
 /** The operation or fault in one step of a schedule. `forMs` is the duration of a fault. */
 export type Action =
   /** An operator commits files. */
   | { readonly kind: "commit"; readonly operator: number; readonly files: readonly EstateFile[] }
+  /** An operator commits a rule that expires. */
+  | { readonly kind: "timed"; readonly rule: TimedRule }
   /** An operator commits a file that admission must refuse. */
   | { readonly kind: "commit-bad"; readonly operator: number; readonly file: EstateFile }
   | { readonly kind: "declare"; readonly declaration: Declaration }

@@ -1,5 +1,5 @@
 import { describe, expect, it, vi } from "vitest";
-import { nowMs } from "../host/hosts.ts";
+import { nowMs } from "../host/now.ts";
 import type { EstateFile } from "../schedule/estate.ts";
 import { World } from "./world.ts";
 

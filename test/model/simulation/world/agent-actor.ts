@@ -4,6 +4,8 @@ import {
   type AgentTransport,
   createBackend,
   FileStore,
+  HostClock,
+  type HostTime,
   nftChecker,
 } from "@ringwall/agent";
 import type { Names } from "@ringwall/streams";
@@ -12,6 +14,7 @@ import type { InventoryReport } from "@ringwall/wire";
 import type { GuestHostChecks } from "../check/guest-host-checks.ts";
 import type { Host, HostProcess } from "../host/host.ts";
 import { resume } from "../host/hosts.ts";
+import { nowMs } from "../host/now.ts";
 import { AgentGuests } from "./agent-guests.ts";
 
 const CALL_MS = 0.2;
@@ -125,15 +128,34 @@ export class AgentActor implements Reducer, HostProcess {
     const { workload, directory } = host;
     const nft = `${directory}/nft`;
     const deps = { alwaysAccept: [], checker: nftChecker(nft), nft, cutEstablished: true };
+    const time = this.#loadTime();
+    const { clock } = time;
     const agent = await this.#agents.add({
       workload,
+      time,
       store: new FileStore(workload, directory, host.spare),
-      backend: createBackend("nftables", { ...deps, stateDir: directory, logPerSecond: 0 }),
+      backend: createBackend("nftables", { ...deps, stateDir: directory, logPerSecond: 0, clock }),
       inventory: inventory(),
       ...(this.#guests && { guests: this.#guests.hosted() }),
     });
     this.#agents.open([this.#transport()]);
     this.#guests?.startReporting((guest, report) => agent.reportGuest(guest, report));
+  }
+
+  wallMs(): number {
+    return this.#clock().wallMs();
+  }
+
+  #loadTime(): HostTime {
+    const { host } = this.#deps;
+    const { unixMs = 0, atMs = 0, isExact = false } = host.time ?? {};
+    const known = host.time && { unixMs: unixMs + (isExact ? nowMs() - atMs : 0), isExact };
+    const clock = new HostClock(this.#clock(), known);
+    const save = () => {
+      if (clock.knownMs !== undefined)
+        host.time = { unixMs: clock.knownMs, atMs: nowMs(), isExact: true };
+    };
+    return { clock, save };
   }
 
   #createGuests(): AgentGuests | undefined {

@@ -4,6 +4,7 @@ import type { Faults, StreamCopy } from "@ringwall/testkit";
 import { InventoryReportSchema } from "@ringwall/wire";
 import type { Host } from "../host/host.ts";
 import type { KernelTrouble } from "../host/kernel.ts";
+import { timedFile } from "../schedule/deadlines.ts";
 import { MARKER_LIFE_MS, MARKER_OUTAGE_MS } from "../schedule/markers.ts";
 import type { Action } from "../schedule/move.ts";
 import { SnapshotDamage } from "./damage-snapshot.ts";
@@ -44,6 +45,12 @@ export class Performer {
       case "commit":
         this.#world.commit(action.operator, action.files);
         break;
+      case "timed": {
+        const files = [timedFile(action.rule, bus.wallMs)];
+        if (action.rule.kind === "grant") this.#world.wish(0, { kind: "files", files });
+        else this.#world.commit(0, files);
+        break;
+      }
       case "commit-bad":
         this.#world.wish(action.operator, { kind: "files", files: [action.file] });
         break;
@@ -206,9 +213,12 @@ export class Performer {
         this.#later(action.forMs, () => actor.reconnect());
         break;
       }
-      case "skew":
+      case "skew": {
         this.#world.actor(action.actor).clockSkewMs = action.byMs;
+        const member = this.#world.members.get(action.actor.slice("agent-".length));
+        if (member !== undefined) this.#world.checker.deadlines.skewed(member.host);
         break;
+      }
       case "deny": {
         const denied = this.#world.deniedTo(action.actor);
         denied.push(action.filter);

@@ -1,5 +1,7 @@
 import { fromBinary } from "@bufbuild/protobuf";
 import { AgentState, StatusPageSchema } from "@ringwall/wire";
+import { deadlineOf } from "../../../support/oracle/deadlines.ts";
+import type { TreeState } from "../check/config-oracle.ts";
 import { hex, short } from "../check/hex.ts";
 import { Violation } from "../check/violation.ts";
 import type { Performer } from "./perform.ts";
@@ -64,6 +66,8 @@ export function unsettled(world: World): string {
   const tree = checker.config.tree(checker.config.head);
   const [registry] = checker.registry.statesAt(bus.stream("REGISTRY").lastSequence).toReversed();
   if (tree === undefined || registry === undefined) return "CONFIG has no commit";
+  const overdue = overdueRuleset(tree, bus.wallMs);
+  if (overdue !== undefined) return `no commit has ended the rule of ${overdue}`;
   const bodies = checker.renders.bodies(tree, registry);
   const { inputs, waiting, open } = checker.versions.fold;
   if (inputs === undefined || hex(inputs.commitId) !== tree.id || open)
@@ -73,6 +77,15 @@ export function unsettled(world: World): string {
   if (waiting.size > 0) return `${[...waiting]} wait for their versions`;
   const difference = checker.differenceFrom(bodies, inputs);
   return difference || unsettledHost(world, bodies) || unsettledGuest(world, bodies);
+}
+
+/** Returns a grant that is past its deadline, or a ruleset whose rule has ended since the head was committed. */
+function overdueRuleset({ configuration, timeMs }: TreeState, nowMs: number): string | undefined {
+  return configuration.rulesets.find(({ name, rules = [], outbound = [] }) =>
+    [...rules, ...outbound]
+      .map((rule) => 1000 * deadlineOf(rule))
+      .some((ms) => ms > (name.startsWith("grant.") ? 0 : timeMs) && ms <= nowMs),
+  )?.name;
 }
 
 function unsettledHost(world: World, bodies: ReadonlyMap<string, string | undefined>): string {

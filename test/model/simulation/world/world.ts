@@ -121,7 +121,8 @@ export class World {
       this.#goesOn = false;
       this.checker.settleHosts();
     }
-    for (const { host, actor } of this.members.values()) this.checker.look(host, actor.running);
+    for (const { host, actor } of this.members.values())
+      this.checker.look(host, actor.running, actor.clockSkewMs);
   }
 
   /** Returns the actor with this name. */

@@ -69,6 +69,7 @@ export class AgentActor implements Reducer, HostProcess {
   step(message: Message, moment: StepClock): readonly Effect[] {
     this.#moment = moment;
     this.#isStepping = true;
+    resume(this);
     switch (message.kind) {
       case "start":
         this.#boot().catch(() => this.#deps.ended());

@@ -1,6 +1,7 @@
 import type { Task } from "@ringwall/actor";
 import {
   type Configuration,
+  configurationAt,
   followsCluster,
   type WorkloadSpec,
   withClusterPolicies,
@@ -79,8 +80,17 @@ export class Fleet {
     });
   }
 
-  /** Adds the Kubernetes policies to a configuration that follows them. Throws EffectFailed. */
-  *merge(configuration: Configuration): Task<Configuration> {
+  /** The time for `merge`. */
+  get nowMs(): number {
+    return this.#context.moment().wallMs;
+  }
+
+  /**
+   * Returns a configuration as it applies at a time, with the Kubernetes policies that it follows. Give both
+   * sides of a commit the same time, so that a deadline is never the commit's effect. Throws EffectFailed.
+   */
+  *merge(authored: Configuration, unixMs: number): Task<Configuration> {
+    const configuration = configurationAt(authored, unixMs);
     if (!followsCluster(configuration)) return configuration;
     yield* this.#catchUp();
     // Admission must not depend on the routes of a cluster's tenants, which have their own budgets.

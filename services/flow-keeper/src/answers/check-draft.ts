@@ -8,7 +8,6 @@ import {
   SHORT_FLOW_WINDOW,
 } from "@ringwall/analysis";
 import { ApiFailure, callService } from "@ringwall/bus";
-import { withClusterPolicies } from "@ringwall/policy";
 import type { CheckFlowsRequest, CheckFlowsResponse } from "@ringwall/wire";
 import { createFlowGapLookup } from "./evidence.ts";
 import type { QueryDeps } from "./query-deps.ts";
@@ -34,8 +33,8 @@ export function* checkDraft(
   });
   const weakened = draft.weakens;
   const steps = checkFlows({
-    before: withClusterPolicies(sides.before, estate.cluster),
-    after: withClusterPolicies(sides.after, estate.cluster),
+    before: deps.forAnalysis(sides.before),
+    after: deps.forAnalysis(sides.after),
     workloads,
     weakened,
     span,

@@ -8,7 +8,6 @@ import {
   type Span,
   withLaterHolders,
 } from "@ringwall/analysis";
-import { withClusterPolicies } from "@ringwall/policy";
 import {
   type FlowRecord,
   FlowRecordSchema,
@@ -109,10 +108,10 @@ const MAX_GAPS = 1_000;
 
 /** Returns a view that gives flows the current verdicts and labels, and then filters by verdict. */
 export function* flowView(
-  { drafts, estate }: QueryDeps,
+  { drafts, estate, forAnalysis }: QueryDeps,
   { table, selected, onlyNotAllowed }: Omit<Listing, "span" | "gapSpan">,
 ): Task<FlowView> {
-  const configuration = withClusterPolicies(yield* drafts.head(), estate.cluster);
+  const configuration = forAnalysis(yield* drafts.head());
   const ids = selected.map(({ id }) => id);
   const evaluate = currentVerdicts(configuration, estate.members(drafts.log), table, ids);
   return (workload, recorded) => {

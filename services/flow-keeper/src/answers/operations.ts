@@ -7,7 +7,6 @@ import {
   withPublishedCalls,
 } from "@ringwall/analysis";
 import { ApiFailure, type Operations } from "@ringwall/bus";
-import { withClusterPolicies } from "@ringwall/policy";
 import type { WorkloadFilter } from "@ringwall/wire";
 import type { FlowContext } from "../context.ts";
 import { checkDraft, checkWindow, finish } from "./check-draft.ts";
@@ -90,9 +89,12 @@ export function addFlowOperations(
   summaries.add("flow.summary", (request) => summarizeFlows(startQuery(shared), request));
 }
 
-function* tableOf({ drafts, estate, tables }: QueryDeps, outbound: boolean): Task<FlowTable> {
+function* tableOf(
+  { drafts, estate, tables, forAnalysis }: QueryDeps,
+  outbound: boolean,
+): Task<FlowTable> {
   if (outbound) return tables.outbound;
-  const configuration = withClusterPolicies(yield* drafts.head(), estate.cluster);
+  const configuration = forAnalysis(yield* drafts.head());
   return withPublishedCalls(tables.inbound, configuration, estate.members(drafts.log));
 }
 

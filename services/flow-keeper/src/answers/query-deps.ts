@@ -4,6 +4,7 @@ import {
   type HostFlowStatus,
   withOngoingFlows,
 } from "@ringwall/analysis";
+import { type Configuration, configurationAt, withClusterPolicies } from "@ringwall/policy";
 import type { FlowContext } from "../context.ts";
 import type { Drafts } from "../estate/drafts.ts";
 import type { HostStatuses } from "../estate/host-statuses.ts";
@@ -24,6 +25,8 @@ export interface QueryDeps extends Omit<OperationDeps, "hosts"> {
   readonly statusOf: (workload: string) => HostFlowStatus | undefined;
   /** The tables of `log`, with current times for ongoing flows. */
   readonly tables: Readonly<Record<FlowDirection, FlowTable>>;
+  /** Returns an authored configuration as it applies at the start of the query, with the cluster's policies. */
+  readonly forAnalysis: (authored: Configuration) => Configuration;
 }
 
 /** Starts a query. STATUS is read when it is first needed. */
@@ -36,5 +39,9 @@ export function startQuery({ hosts, ...deps }: OperationDeps): QueryDeps {
   const current = (table: FlowTable) =>
     table.view((id, days) => withOngoingFlows(days, () => statusOf(id)));
   const { inbound, outbound } = deps.log.tables;
-  return { ...deps, statusOf, tables: { inbound: current(inbound), outbound: current(outbound) } };
+  const tables = { inbound: current(inbound), outbound: current(outbound) };
+  const { wallMs } = deps.context.moment();
+  const forAnalysis = (authored: Configuration) =>
+    withClusterPolicies(configurationAt(authored, wallMs), deps.estate.cluster);
+  return { ...deps, statusOf, tables, forAnalysis };
 }

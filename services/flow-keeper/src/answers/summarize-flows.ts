@@ -13,7 +13,6 @@ import {
   withPublishedCalls,
 } from "@ringwall/analysis";
 import { ApiFailure } from "@ringwall/bus";
-import { withClusterPolicies } from "@ringwall/policy";
 import { FLOW_DAYS } from "@ringwall/streams";
 import type { FlowGap, SummarizeFlowsRequest, SummarizeFlowsResponseSchema } from "@ringwall/wire";
 import { checkedWindowS, finish } from "./check-draft.ts";
@@ -33,7 +32,7 @@ export function* summarizeFlows(
   const { context, drafts, estate, log, tables } = deps;
   checkRequest(withinMs, keys);
   const withinS = yield* checkedWindowS(deps, withinMs);
-  const configuration = withClusterPolicies(yield* drafts.head(), estate.cluster);
+  const configuration = deps.forAnalysis(yield* drafts.head());
   const nowS = Math.floor(context.moment().wallMs / 1_000);
   const span = { sinceS: nowS - withinS, untilS: nowS };
   const evidence = (table: FlowTable, gapSpan = span) => {

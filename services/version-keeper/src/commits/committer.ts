@@ -354,8 +354,9 @@ export class Committer {
       return unchecked("the latest commit can't be loaded", context.options.guard);
     const former = yield* readHeadDocuments(this.#deps);
     const workloads = yield* fleet.members();
-    const before = yield* fleet.merge(former);
-    const after = yield* fleet.merge(proposed);
+    const { nowMs } = fleet;
+    const before = yield* fleet.merge(former, nowMs);
+    const after = yield* fleet.merge(proposed, nowMs);
     const showsAddresses = mayReadFlows(context.names, sender);
     return yield* guardFindings(context, { request, before, after, workloads, showsAddresses });
   }

@@ -75,8 +75,9 @@ export class RenderCheck {
     current: Configuration,
     isQuarantine: boolean,
   ): Task<readonly Finding[]> {
-    const after = yield* this.#fleet.merge(proposed);
-    const findings = yield* this.#limitFindings(after, current, isQuarantine);
+    const { nowMs } = this.#fleet;
+    const after = yield* this.#fleet.merge(proposed, nowMs);
+    const findings = yield* this.#limitFindings(after, current, nowMs, isQuarantine);
     const reason = clusterHoldReason(after);
     if (reason === undefined) return findings;
     const message = `pods keep their version except for quarantines, and the commit was not checked for them, because ${reason}`;
@@ -86,6 +87,7 @@ export class RenderCheck {
   *#limitFindings(
     after: Configuration,
     current: Configuration,
+    nowMs: number,
     isQuarantine: boolean,
   ): Task<readonly Finding[]> {
     const recent = yield* this.#fleet.workloads(TOLERATED_CHANGE);
@@ -93,7 +95,7 @@ export class RenderCheck {
     if (isQuarantine && isSlow) return [UNCHECKED];
     if ((yield* this.#render(after, recent)).size === 0) return [];
     const records = yield* this.#fleet.workloads();
-    const previous = yield* this.#render(yield* this.#fleet.merge(current), records);
+    const previous = yield* this.#render(yield* this.#fleet.merge(current, nowMs), records);
     const refusals = [...(yield* this.#render(after, records))];
     const groups = Map.groupBy(
       refusals,

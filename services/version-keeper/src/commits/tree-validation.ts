@@ -70,12 +70,13 @@ export class TreeCheck {
     const warnings = [...oversized, ...result.warnings];
     if (hasErrors(oversized)) return { kind: "rejected", response: rejected(warnings) };
     const hasTests = (configuration.connectionTests ?? []).length > 0;
+    const { nowMs } = fleet;
     const broken = hasTests
       ? runTests(
           isQuarantine || restores,
-          { ...result, configuration: yield* fleet.merge(configuration) },
+          { ...result, configuration: yield* fleet.merge(configuration, nowMs) },
           yield* fleet.members(),
-          yield* fleet.merge(head ?? EMPTY_CONFIGURATION),
+          yield* fleet.merge(head ?? EMPTY_CONFIGURATION, nowMs),
         )
       : [];
     // A quarantine is meant to break the tests that want connections to pass. Its release is not.

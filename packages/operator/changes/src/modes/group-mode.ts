@@ -50,7 +50,7 @@ export function planGroupMode(
   mode: ModeName,
   replacesOwn: boolean,
 ): GroupMode {
-  const { configuration, workloads } = fleet;
+  const { authored: configuration, workloads } = fleet;
   const documents = findDocuments(configuration.inventory, selector);
   const inventory = [
     ...configuration.inventory.map((unit) =>

@@ -11,7 +11,7 @@ import { tryListStatus } from "../fleet/status.ts";
 import type { Operator } from "../operator.ts";
 import { textOf } from "../text/bytes.ts";
 import { sha256 } from "../tree/blobs.ts";
-import { clusterMerger, type KnownWorkloads } from "../tree/cluster-policies.ts";
+import { analysisMerger, type KnownWorkloads } from "../tree/cluster-policies.ts";
 import type { LiveFile } from "../tree/live-file.ts";
 import { readParsedFiles, type TreeReadOptions } from "../tree/tree-reader.ts";
 import type { Change } from "./change.ts";
@@ -88,7 +88,7 @@ export class Comparison {
     return this.#statuses;
   }
 
-  /** Both sides with a cluster's policies, and the workloads. */
+  /** Both sides as they apply now, with a cluster's policies, and the workloads. */
   withWorkloads(): Promise<BeforeAfter> {
     this.#withWorkloads ??= Promise.all([this.documents(), this.records()]).then(
       async ([sides, records]) => ({
@@ -135,14 +135,15 @@ export class Comparison {
   }
 }
 
-/** Adds the Kubernetes policies that each side follows. */
+/** Returns both sides as they apply at one time, by default now, with the Kubernetes policies that each follows. */
 export async function mergeBeforeAfter(
   operator: Operator,
   sides: Configurations,
   workloads?: KnownWorkloads,
+  unixMs?: number,
 ): Promise<Configurations> {
-  const merge = await clusterMerger(operator, [sides.before, sides.after], workloads);
-  const after = merge(sides.after);
+  const merge = await analysisMerger(operator, [sides.before, sides.after], workloads);
+  const after = merge(sides.after, unixMs);
   const tree = { ...sides.tree, configuration: after };
-  return { before: merge(sides.before), after, tree, lost: sides.lost };
+  return { before: merge(sides.before, unixMs), after, tree, lost: sides.lost };
 }

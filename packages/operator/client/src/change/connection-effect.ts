@@ -22,6 +22,7 @@ import {
   type WorkloadSpec,
   workloadSpec,
 } from "@ringwall/policy";
+import type { CommitSummary } from "@ringwall/wire";
 import { listWorkloads } from "../fleet/registry.ts";
 import { hasGateway, tryListStatus } from "../fleet/status.ts";
 import {
@@ -30,7 +31,7 @@ import {
   unaffectedSendPorts,
 } from "../matrix/always-accept.ts";
 import type { Operator } from "../operator.ts";
-import { clusterMerger } from "../tree/cluster-policies.ts";
+import { analysisMerger } from "../tree/cluster-policies.ts";
 import type { BeforeAfter } from "./before-after.ts";
 
 /** Describes sets of workloads, and knows which other addresses are those of containers. */
@@ -116,13 +117,22 @@ export async function pastEffect(
   operator: Operator,
   before: readonly TreeFile[],
   after: readonly TreeFile[],
+  {
+    commit,
+    parent,
+  }: { readonly commit: CommitSummary; readonly parent: CommitSummary | undefined },
 ): Promise<ConnectionEffect & { readonly fleetSize: number }> {
   const { workloads } = await listWorkloads(operator);
   const specs = workloads.map((record) => ({ ...workloadSpec(record), enforced: false }));
   const [older, newer] = [readTree(before).configuration, readTree(after).configuration];
-  const merge = await clusterMerger(operator, [older, newer]);
+  const merge = await analysisMerger(operator, [older, newer]);
   const statuses = (await hasGateway(operator)) ? await tryListStatus(operator) : [];
-  const effect = effectOf(merge(older), merge(newer), specs, new FleetModel(workloads, statuses));
+  const unixMs = Number(commit.timeUnixMs);
+  const [was, is] = [merge(older, unixMs), merge(newer, unixMs)];
+  // The commit that marks a deadline changes nothing but the time.
+  const isDeadline = parent !== undefined && JSON.stringify(was) === JSON.stringify(is);
+  const former = isDeadline ? merge(older, Number(parent.timeUnixMs)) : was;
+  const effect = effectOf(former, is, specs, new FleetModel(workloads, statuses));
   return { ...effect, fleetSize: workloads.length };
 }
 

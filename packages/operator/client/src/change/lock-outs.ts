@@ -8,7 +8,7 @@ import {
   SSH_FALLBACK,
 } from "@ringwall/analysis";
 import { OperatorError } from "@ringwall/basics";
-import { folderOf, formatTargets, workloadRoles } from "@ringwall/policy";
+import { configurationAt, folderOf, formatTargets, workloadRoles } from "@ringwall/policy";
 import { notEnforcingCause, readHostFacts, type WorkloadStatus } from "@ringwall/wire";
 import { hasGateway } from "../fleet/status.ts";
 import { unwrapResponse } from "../operator.ts";
@@ -47,7 +47,10 @@ export async function previewLockOuts(comparison: Comparison): Promise<LockOut[]
   } catch (error) {
     if (!(error instanceof OperatorError) || error.code === "interrupted") throw error;
     const reported = (await statusesOf(comparison))?.flatMap(reportedFallback) ?? [];
-    const ports = portsAtRisk(await comparison.documents(), reported);
+    const { before, after } = await comparison.documents();
+    const nowMs = Date.now();
+    const sides = { before: configurationAt(before, nowMs), after: configurationAt(after, nowMs) };
+    const ports = portsAtRisk(sides, reported);
     return ports.length === 0
       ? []
       : [{ ports: formatTargets(exemptRanges(ports)), workloads: [], cause: error.message }];

@@ -1,6 +1,5 @@
 /** Divides traffic into classes that get one verdict, so that a question can cover many ports. */
 import { exemptRanges, type FleetModel } from "@ringwall/analysis";
-import { matches } from "@ringwall/labels";
 import {
   ALL_PORTS,
   authoredRules,
@@ -11,7 +10,7 @@ import {
   portsOfEntries,
 } from "@ringwall/policy";
 import { icmpTypesOfPorts, Protocol, parseProtocol, protocolHasPorts } from "@ringwall/wire";
-import type { FleetSnapshot } from "../fleet/fleet.ts";
+import { type FleetSnapshot, isInScope } from "../fleet/fleet.ts";
 import type { AskedTarget } from "./connection-query.ts";
 
 /** Traffic that no rule and no agent tells apart. `traffic` stands for all of it. */
@@ -47,8 +46,7 @@ export function namedRanges(
   const entriesOf = new Map(services.map(({ name, entries }) => [name, entries]));
   const ofRules = rulesets
     .filter(
-      ({ scope }) =>
-        related === undefined || workloads.some(({ labels }) => matches(scope, labels)),
+      (ruleset) => related === undefined || workloads.some((each) => isInScope(ruleset, each)),
     )
     .flatMap(authoredRules)
     .flatMap(({ rule: { entries = [], services = [] } }) =>

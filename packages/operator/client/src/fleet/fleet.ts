@@ -1,6 +1,13 @@
 import { canIsolate, FleetModel, hostOf, sharedNodeOf, verdictInputsOf } from "@ringwall/analysis";
 import { OperatorError } from "@ringwall/basics";
-import { type EffectiveWorkload, effectiveWorkloads, workloadSpec } from "@ringwall/policy";
+import { matches } from "@ringwall/labels";
+import {
+  type EffectiveWorkload,
+  effectiveWorkloads,
+  type RulesetSpec,
+  WORKLOAD_LABEL,
+  workloadSpec,
+} from "@ringwall/policy";
 import type { WorkloadRecord } from "@ringwall/wire";
 import type { Operator } from "../operator.ts";
 import { type LiveConfiguration, readConfiguration } from "../tree/tree.ts";
@@ -11,6 +18,7 @@ import { tryListStatus } from "./status.ts";
 /** A snapshot of the fleet: the registry, the configuration and the effective workloads. */
 export interface FleetSnapshot extends LiveConfiguration {
   readonly registry: Registry;
+  /** Without the label by which a grant selects a workload. Match a ruleset's scope with `isInScope`. */
   readonly workloads: readonly EffectiveWorkload[];
   readonly records: ReadonlyMap<string, WorkloadRecord>;
 }
@@ -41,18 +49,22 @@ async function readSnapshot(
   listing: Promise<Registry>,
   known?: LiveConfiguration,
 ): Promise<FleetSnapshot> {
-  const [{ tree, configuration, findings }, registry] = await Promise.all([
+  const [live, registry] = await Promise.all([
     readConfiguration(operator, known, listing),
     listing,
   ]);
   return {
-    tree,
-    configuration,
-    findings,
+    ...live,
     registry,
-    workloads: effectiveWorkloads(configuration, registry.workloads.map(workloadSpec)),
+    workloads: effectiveWorkloads(live.authored, registry.workloads.map(workloadSpec)),
     records: new Map(registry.workloads.map((record) => [record.id, record])),
   };
+}
+
+/** True if a ruleset applies to one of a snapshot's workloads. */
+export function isInScope(ruleset: RulesetSpec, { workload, labels }: EffectiveWorkload): boolean {
+  const isById = WORKLOAD_LABEL in ruleset.scope;
+  return matches(ruleset.scope, isById ? { ...labels, [WORKLOAD_LABEL]: workload.id } : labels);
 }
 
 /**

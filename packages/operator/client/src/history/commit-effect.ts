@@ -14,7 +14,6 @@ import { listWorkloads } from "../fleet/registry.ts";
 import { hasGateway } from "../fleet/status.ts";
 import { type Operator, unwrapResponse } from "../operator.ts";
 import { readConfigTree } from "../tree/config-tree.ts";
-import type { LiveFile } from "../tree/live-file.ts";
 import { readParsedFiles } from "../tree/tree-reader.ts";
 
 /** Beyond this many workloads or documents, the comparison would hold up every command for seconds. */
@@ -36,19 +35,21 @@ export async function effectOfCommit(
     "workload.list",
     await operator.call("workload.list", { limit: 1 }, { once: true }),
   );
-  const filesAt = async (inputs: Inputs | undefined): Promise<readonly LiveFile[]> =>
-    inputs === undefined ? [] : (await readConfigTree(operator, inputs.commitId)).files;
   const { workloads: records } = await listWorkloads(operator, [], MAX_COMPARED + 1);
   checkSize(records, "workloads");
-  const [older, newer] = await Promise.all([filesAt(base), filesAt(commit)]);
-  checkSize(newer, "documents");
+  const [older, newer] = await Promise.all([
+    base && readConfigTree(operator, base.commitId),
+    readConfigTree(operator, commit.commitId),
+  ]);
+  checkSize(newer.files, "documents");
   const [model, { configuration: before }] = await Promise.all([
     readModel(operator, records),
-    readParsedFiles(operator, older),
+    readParsedFiles(operator, older?.files ?? []),
   ]);
-  const tree = await readParsedFiles(operator, newer);
+  const tree = await readParsedFiles(operator, newer.files);
   const documents = { before, after: tree.configuration, tree, lost: [] };
-  const sides = await mergeBeforeAfter(operator, documents, model);
+  const unixMs = newer.commit && Number(newer.commit.timeUnixMs);
+  const sides = await mergeBeforeAfter(operator, documents, model, unixMs);
   const specs = records.map(workloadSpec);
   const [then, now] = [enforcedBy(sides.before, specs), enforcedBy(sides.after, specs)];
   const released = new Set(weakened ?? [...then].filter((id) => !now.has(id)));

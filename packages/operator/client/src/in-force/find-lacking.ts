@@ -5,7 +5,7 @@ import { toHex } from "@ringwall/wire";
 import { listWorkloads, type Registry } from "../fleet/registry.ts";
 import { renderAll } from "../fleet/render-all.ts";
 import type { Operator } from "../operator.ts";
-import { clusterMerger } from "../tree/cluster-policies.ts";
+import { analysisMerger } from "../tree/cluster-policies.ts";
 import { readConfigTree } from "../tree/config-tree.ts";
 import type { LiveFile } from "../tree/live-file.ts";
 import { readTexts } from "../tree/tree.ts";
@@ -96,6 +96,8 @@ class Comparison {
   readonly #operator: Operator;
   readonly #registry: Registry;
   readonly #engine = new Engine();
+  /** A deadline that passes between two renders is no difference between their trees. */
+  readonly #unixMs = Date.now();
   /** Each workload's digest under the tree that the engine has last rendered. */
   readonly #digests = new Map<string, string | undefined>();
   /** Undefined if the first tree cannot be read. */
@@ -138,8 +140,8 @@ class Comparison {
   async #read(files: readonly LiveFile[]): Promise<Configuration | undefined> {
     try {
       const { configuration } = readTree(await readTexts(this.#operator, files));
-      const merge = await clusterMerger(this.#operator, [configuration], this.#registry);
-      return merge(configuration);
+      const merge = await analysisMerger(this.#operator, [configuration], this.#registry);
+      return merge(configuration, this.#unixMs);
     } catch (error) {
       if (isRefusal(error)) return undefined;
       throw error;

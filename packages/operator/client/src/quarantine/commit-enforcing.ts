@@ -36,5 +36,5 @@ function withoutQuarantineLabels(fleet: FleetSnapshot, ids: ReadonlySet<string>)
   const specs = fleet.workloads.map(({ workload }) =>
     ids.has(workload.id) ? { ...workload, enforced: false } : workload,
   );
-  return { ...fleet, workloads: effectiveWorkloads(fleet.configuration, specs) };
+  return { ...fleet, workloads: effectiveWorkloads(fleet.authored, specs) };
 }

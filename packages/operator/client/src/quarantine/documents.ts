@@ -32,7 +32,7 @@ export async function quarantineFiles(
   added: readonly Quarantine[],
   released: readonly string[],
 ): Promise<QuarantineFiles> {
-  const { tree, configuration } = fleet;
+  const { tree, authored: configuration } = fleet;
   const modes = new Map(fleet.workloads.map(({ workload, mode }) => [workload.id, mode]));
   // A deregistered workload has no mode, and its unit keeps what the quarantine wrote.
   const isUnenforced = (id: string) => modes.has(id) && modes.get(id) !== "enforced";
@@ -53,10 +53,10 @@ export async function quarantineFiles(
 /** Applies edits to the workloads' own inventory units. Removes a unit that ends up empty. */
 async function editUnits(
   operator: Operator,
-  { tree, configuration }: FleetSnapshot,
+  { tree, authored }: FleetSnapshot,
   edits: readonly (readonly [id: string, edit: UnitEdit])[],
 ): Promise<Pick<QuarantineFiles, "puts" | "removals">> {
-  const units = new Map(edits.map(([id]) => [id, ownUnit(tree, configuration, id)]));
+  const units = new Map(edits.map(([id]) => [id, ownUnit(tree, authored, id)]));
   const files = [...units.values()].flatMap(({ file }) => file ?? []);
   const stored = new Map((await readTexts(operator, files)).map(({ path, text }) => [path, text]));
   const puts: Put[] = [];

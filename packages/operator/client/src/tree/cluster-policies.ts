@@ -4,6 +4,7 @@ import { OperatorError } from "@ringwall/basics";
 import {
   CLUSTER_FORMAT,
   type Configuration,
+  configurationAt,
   listedDigests,
   NAMESPACE_LABEL,
   readsCluster,
@@ -61,12 +62,26 @@ export async function readClusterPolicies(operator: Operator): Promise<StoredClu
 }
 
 /**
+ * Returns a function that turns any of these authored configurations into the one for analysis: as it
+ * applies at a time, by default that of this call, and with the cluster's policies. Throws OperatorError.
+ */
+export async function analysisMerger(
+  operator: Operator,
+  configurations: readonly Configuration[],
+  known?: KnownWorkloads,
+): Promise<(authored: Configuration, unixMs?: number) => Configuration> {
+  const merge = await clusterMerger(operator, configurations, known);
+  const nowMs = Date.now();
+  return (authored, unixMs = nowMs) => merge(configurationAt(authored, unixMs));
+}
+
+/**
  * Returns a function that adds the cluster's policies to any of these configurations. They are read
  * if one has a KubernetesPolicies document or a route with `clusterIP`. If that read fails, they count as unavailable, so
  * that the configuration can still be inspected and changed without a registrar. For the same reason, followed
  * routes, which no document announces, are otherwise looked for only if `known` has a pod.
  */
-export async function clusterMerger(
+async function clusterMerger(
   operator: Operator,
   configurations: readonly Configuration[],
   known?: KnownWorkloads,
@@ -97,14 +112,15 @@ export async function followedRouteMerger(
   return (configuration) => withClusterPolicies(configuration, stored);
 }
 
-/** Adds the cluster's policies to the configuration of a parsed or live tree. */
+/** Gives a parsed or live tree its configuration for analysis. See `analysisMerger`. */
 export async function withLivePolicies<Tree extends { readonly configuration: Configuration }>(
   operator: Operator,
   tree: Tree,
   workloads?: KnownWorkloads,
+  unixMs?: number,
 ): Promise<Tree> {
-  const merge = await clusterMerger(operator, [tree.configuration], workloads);
-  const configuration = merge(tree.configuration);
+  const merge = await analysisMerger(operator, [tree.configuration], workloads);
+  const configuration = merge(tree.configuration, unixMs);
   return configuration === tree.configuration ? tree : { ...tree, configuration };
 }
 

@@ -56,7 +56,10 @@ function headId(tree: LiveTree): string {
 /** The effective configuration, with the tree that it was read from. */
 export interface LiveConfiguration {
   readonly tree: LiveTree;
+  /** For analysis: as it applies now, and with the Kubernetes policies that it follows. */
   readonly configuration: Configuration;
+  /** As the documents declare it, for listing and editing them. */
+  readonly authored: Configuration;
   /** Validation findings. Empty unless a different Ringwall version admitted the tree. */
   readonly findings: readonly Finding[];
 }
@@ -71,9 +74,19 @@ export async function readConfiguration(
   workloads?: KnownWorkloads,
 ): Promise<LiveConfiguration> {
   const tree = await readLiveTree(operator);
-  if (known !== undefined && headId(tree) === headId(known.tree)) {
-    return withLivePolicies(operator, { ...known, tree }, workloads);
-  }
-  const { configuration, findings } = await readParsedFiles(operator, tree.files);
-  return withLivePolicies(operator, { tree, configuration, findings }, workloads);
+  const { configuration, findings } =
+    known !== undefined && headId(tree) === headId(known.tree)
+      ? { ...known, configuration: known.authored }
+      : await readParsedFiles(operator, tree.files);
+  return liveConfiguration(operator, { tree, authored: configuration, findings }, workloads);
+}
+
+/** Adds the configuration for analysis. A rule that the head commit has ended stays so, even if this clock is behind. */
+export function liveConfiguration(
+  operator: Operator,
+  read: Omit<LiveConfiguration, "configuration">,
+  workloads?: KnownWorkloads,
+): Promise<LiveConfiguration> {
+  const unixMs = Math.max(Date.now(), Number(read.tree.head?.timeUnixMs ?? 0n));
+  return withLivePolicies(operator, { ...read, configuration: read.authored }, workloads, unixMs);
 }

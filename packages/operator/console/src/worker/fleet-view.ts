@@ -39,6 +39,7 @@ const NO_RULES: Configuration = {
 const NO_CONFIGURATION: LiveConfiguration = {
   tree: { head: undefined, environment: "", files: [] },
   configuration: NO_RULES,
+  authored: NO_RULES,
   findings: [],
 };
 
@@ -131,7 +132,7 @@ export class FleetView {
       return {
         ...known,
         registry: { revision: 0n, workloads, refused: [] },
-        workloads: effectiveWorkloads(known.configuration, workloads.map(workloadSpec)),
+        workloads: effectiveWorkloads(known.authored, workloads.map(workloadSpec)),
         records: records.byId,
       };
     });

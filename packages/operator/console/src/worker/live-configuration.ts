@@ -7,7 +7,7 @@ const SLICE_MS = 30;
 export class ConfigurationReader {
   readonly #reader = new TreeReader();
 
-  async read(operator: Operator): Promise<LiveConfiguration> {
+  async read(operator: Operator): Promise<Omit<LiveConfiguration, "configuration">> {
     const tree = await readLiveTree(operator);
     let beganMs = performance.now();
     const pause = async (): Promise<void> => {
@@ -15,6 +15,7 @@ export class ConfigurationReader {
       await new Promise((resolve) => setTimeout(resolve));
       beganMs = performance.now();
     };
-    return { tree, ...(await this.#reader.read(operator, tree.files, { pause })) };
+    const { configuration, findings } = await this.#reader.read(operator, tree.files, { pause });
+    return { tree, authored: configuration, findings };
   }
 }

@@ -5,12 +5,18 @@ import {
   type LiveConfiguration,
   latestServerReport,
   listServices,
+  liveConfiguration,
   type Operator,
   readClusterStatus,
   unwrapResponse,
-  withLivePolicies,
 } from "@ringwall/client";
-import { clusterHoldReason, followsCluster, readsCluster } from "@ringwall/policy";
+import {
+  clusterHoldReason,
+  expiringRules,
+  followsCluster,
+  isEnded,
+  readsCluster,
+} from "@ringwall/policy";
 import { adviceForHold, type ClusterStatus } from "@ringwall/problems";
 import {
   type CommitSummary,
@@ -175,11 +181,17 @@ export class LiveFleet {
         this.#hasClusterChanged &&
         value !== undefined &&
         (this.#hasFollowedRoutes || readsCluster(value.configuration));
-      if ((await this.#hasNewCommit()) || isOutdated) {
+      // The commit at a deadline is late while no version-keeper runs.
+      const isPastDeadline =
+        value !== undefined &&
+        expiringRules(value.configuration).some(
+          ({ rule, expiresUnixS }) => !isEnded(rule) && expiresUnixS * 1000 <= Date.now(),
+        );
+      if ((await this.#hasNewCommit()) || isOutdated || isPastDeadline) {
         this.#hasClusterChanged = false;
         const authored = await reader.read(this.#operator);
         const workloads = [...(this.workloads.value?.byId.values() ?? [])];
-        this.configuration.set(await withLivePolicies(this.#operator, authored, { workloads }));
+        this.configuration.set(await liveConfiguration(this.#operator, authored, { workloads }));
       }
       return COMMIT_MS;
     });

@@ -88,7 +88,7 @@ async function label(
   await runChange(session, options, async (operator) => {
     const estate = await readFleet(operator);
     findWorkload(estate, id);
-    const unit = ownUnit(estate.tree, estate.configuration, id);
+    const unit = ownUnit(estate.tree, estate.authored, id);
     checkRemovals(estate, unit, id, changes.remove);
     const text =
       unit.file === undefined

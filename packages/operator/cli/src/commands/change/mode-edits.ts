@@ -91,7 +91,7 @@ export function groupModeEdit(text: string, choices: ModeChoices): DraftModeEdit
     const emptied = new Set(edits.filter((each) => isEmptied(fleet, each)));
     const puts = await toPuts(operator, [
       ...documents.map((name) => ({
-        unit: namedUnit(fleet.tree, fleet.configuration, name),
+        unit: namedUnit(fleet.tree, fleet.authored, name),
         initial: newSelectorUnit(name, stored),
         edit: { mode },
       })),
@@ -146,8 +146,8 @@ function exceptionError(group: GroupMode, command: string, { expect }: ModeChoic
   });
 }
 
-function editOwn({ tree, configuration }: FleetSnapshot, id: string, edit: UnitEdit): DocumentEdit {
-  const unit = ownUnit(tree, configuration, id);
+function editOwn({ tree, authored }: FleetSnapshot, id: string, edit: UnitEdit): DocumentEdit {
+  const unit = ownUnit(tree, authored, id);
   return { unit, initial: newUnit(unit.name, id), edit };
 }
 

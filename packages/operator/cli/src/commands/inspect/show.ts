@@ -82,6 +82,7 @@ async function show(session: Session, name: string, options: ShowOptions): Promi
           operator,
           treeFiles(before?.live ?? EMPTY_LIVE_TREES),
           treeFiles(after.live),
+          { commit, parent },
         )
       : undefined;
   const time = new Date(Number(commit.timeUnixMs)).toISOString();

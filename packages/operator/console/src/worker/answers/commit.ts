@@ -23,7 +23,7 @@ export async function effectAnswer(operator: Operator, sequence: number): Promis
   const filesAt = async (at: CommitSummary | undefined): ReturnType<typeof readTexts> =>
     at === undefined ? [] : readTexts(operator, (await readConfigTree(operator, idOf(at))).files);
   const [before, after] = await Promise.all([filesAt(parent), filesAt(commit)]);
-  const effect = await pastEffect(operator, before, after);
+  const effect = await pastEffect(operator, before, after, { commit, parent });
   return {
     state: "computed",
     sections: effectSections(effect, EFFECT_LINES_SHOWN),

@@ -3,6 +3,7 @@ import {
   authoredRuleName,
   type FleetSnapshot,
   filterableFleet,
+  isInScope,
   type LastCommit,
   matchesFilter,
   needsStatus,
@@ -84,7 +85,7 @@ function rowOf({ workloads }: FleetSnapshot, ruleset: RulesetSpec): RulesetRow {
     tier,
     isEnabled: enabled !== false,
     scope: formatSelector(scope),
-    workloads: workloads.filter(({ labels }) => matches(scope, labels)).length,
+    workloads: workloads.filter((each) => isInScope(ruleset, each)).length,
     inbound: rules?.length,
     outbound: outbound?.length,
   };
@@ -105,7 +106,7 @@ export function rulesetAnswer(
   return {
     ...rowOf(fleet, ruleset),
     members: (fleetView.members ?? [])
-      .filter(({ effective, labels }) => effective && matches(ruleset.scope, labels))
+      .filter(({ effective }) => effective && isInScope(ruleset, effective))
       .slice(0, MEMBERS_SHOWN)
       .map(({ id, mode }) => ({ id, mode })),
     ruleText: asked && ruleText(ruleset, asked.list, asked.position),

@@ -72,7 +72,8 @@ async function list<Spec extends DocumentSpec>(
   const { out } = session;
   if (asYaml && out.json) throw new OperatorError("usage", "give either --json or --output yaml");
   const operator = await session.operator();
-  const { tree, configuration } = await readConfiguration(operator);
+  const { tree, authored, configuration: applied } = await readConfiguration(operator);
+  const configuration = { ...applied, inventory: authored.inventory };
   const all = [...listing.pick(configuration)].sort((a, b) =>
     listing.key(a) < listing.key(b) ? -1 : 1,
   );

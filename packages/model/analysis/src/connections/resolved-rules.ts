@@ -1,5 +1,5 @@
 import type { Configuration, PeerSpec, PolicyRule, RulesetSpec } from "@ringwall/policy";
-import { type RulesetCompiler, rulesetCompiler } from "@ringwall/policy";
+import { isEnded, type RulesetCompiler, rulesetCompiler } from "@ringwall/policy";
 import { RuleAction } from "@ringwall/wire";
 import { type BitSet, EMPTY } from "./bit-set.ts";
 import type { PeerSets } from "./peer-sets.ts";
@@ -55,8 +55,8 @@ export class ResolvedRules {
 
 /**
  * Returns a rule's peers with `except` as written. Address classes built from these are fewer than
- * those of the remaining prefixes, and results can name the exception.
+ * those of the remaining prefixes, and results can name the exception. An ended rule has none.
  */
 export function authoredPeers({ origin, peers }: PolicyRule): readonly PeerSpec[] {
-  return origin?.rule.peers ?? peers;
+  return origin === undefined || isEnded(origin.rule) ? peers : origin.rule.peers;
 }

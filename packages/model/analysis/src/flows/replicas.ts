@@ -1,4 +1,5 @@
 import { compareBytes } from "@ringwall/byte-order";
+import { WORKLOAD_LABEL } from "@ringwall/policy";
 import type { Labelled, Labels } from "./fleet-index.ts";
 import type { FlowTable } from "./flow-table.ts";
 import type { StoredDay } from "./stored-day.ts";
@@ -26,8 +27,10 @@ export function isRevisionLabel(key: string): boolean {
   return REVISION_LABELS.has(key);
 }
 
-/** Returns a pod's labels without those of its revision. Other workloads keep all labels. */
-export function stableLabels(labels: Labels): Labels {
+/** Returns the labels that last: not the one that a grant adds, nor those of a pod's revision. */
+export function stableLabels(all: Labels): Labels {
+  const { [WORKLOAD_LABEL]: granted, ...others } = all;
+  const labels = granted === undefined ? all : others;
   if (!Object.hasOwn(labels, NAMESPACE_LABEL)) return labels;
   return Object.fromEntries(Object.entries(labels).filter(([key]) => !REVISION_LABELS.has(key)));
 }

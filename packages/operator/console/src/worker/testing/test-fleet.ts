@@ -14,7 +14,8 @@ export function createTestFleet(roles: Readonly<Record<string, string>>) {
   );
   live.workloads.set({ byId: new Map(records.map((each) => [each.id, each])), isWhole: true });
   const tree = { head: undefined, environment: "", files: [] };
-  live.configuration.set({ tree, ...new PolicyTree().effective() });
+  const { configuration } = new PolicyTree().effective();
+  live.configuration.set({ tree, configuration, authored: configuration, findings: [] });
   /** Marks the given agents DEGRADED and all others SYNCED. */
   const degrade = (...bad: readonly string[]) => {
     const statuses = Object.keys(roles).map((workload) => {

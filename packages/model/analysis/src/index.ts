@@ -1,6 +1,11 @@
 export { type FailedTest, failedTests } from "./connection-tests/failed-tests.ts";
 export { surelyPassesTests } from "./connection-tests/passes-tests.ts";
-export { liveTestFindings, testFindings } from "./connection-tests/test-findings.ts";
+export {
+  lintTestFindings,
+  liveTestFindings,
+  testDeadlineFindings,
+  testFindings,
+} from "./connection-tests/test-findings.ts";
 export { type Callers, hostRoute, type PrefixPart } from "./connections/address-classes.ts";
 export { FleetTooLargeError, hasOutboundRules } from "./connections/compared-fleet.ts";
 export { hasInterfaceRules, hasRuleForName } from "./connections/conditions.ts";
@@ -18,6 +23,7 @@ export {
   type MatrixCell,
   nameColumn,
   type PortShare,
+  withLaterCells,
   workloadPairs,
 } from "./connections/connection-matrix.ts";
 export {
@@ -51,6 +57,23 @@ export { labelFilter } from "./connections/selector-filters.ts";
 export { type SetName, SetNames } from "./connections/set-names.ts";
 export { sharedCloses } from "./connections/shared-closes.ts";
 export { groupWorkloads, type WorkloadGroup } from "./connections/workload-groups.ts";
+export {
+  type ChangeTimeline,
+  changeTimeline,
+  type DeadlineChange,
+  type LaterChanges,
+  TIMELINE_DEADLINES_MAX,
+} from "./deadlines/change-timeline.ts";
+export { endedRuleFindings } from "./deadlines/ended-findings.ts";
+export { withoutEnd } from "./deadlines/later-rules.ts";
+export {
+  deadlinePhrase,
+  type RuleDeadline,
+  renderedDeadline,
+  ruleDeadline,
+  withDeadline,
+} from "./deadlines/rule-deadline.ts";
+export { laterVerdicts } from "./deadlines/verdict-deadline.ts";
 export { draftPolicies } from "./drafts/draft-policies.ts";
 export { draftRules, type RuleDraft } from "./drafts/draft-rules.ts";
 export type { AskedConnection } from "./drafts/needed-rules.ts";

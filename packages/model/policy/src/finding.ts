@@ -93,6 +93,8 @@ export type FindingRule =
   | "test-failed"
   // Rule order.
   | "rule-shadowed"
+  | "rule-ended"
+  | "test-expires"
   | "fallback-open"
   // Observed flows.
   | "flow-denied"

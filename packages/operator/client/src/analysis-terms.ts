@@ -10,6 +10,7 @@ export type {
   ConnectionVerdict,
   FleetModel,
   FlowRule,
+  LaterChanges,
   MatrixCell,
   NetworkPolicy,
   ObservedFlow,
@@ -19,6 +20,7 @@ export type {
   Reachability,
   ResolvedRoute,
   RouteModel,
+  RuleDeadline,
   SetNames,
   SkippedWorkload,
   Suggestion,
@@ -27,8 +29,10 @@ export type {
 // Questions that one call answers.
 export {
   cidrOf,
+  deadlinePhrase,
   destinationNames,
   ExplainError,
+  endedRuleFindings,
   FleetTooLargeError,
   guestCaveatLines,
   guestInterfaceFindings,
@@ -43,6 +47,8 @@ export {
   observedShares,
   percentText,
   portText,
+  renderedDeadline,
+  ruleDeadline,
   SHORT_FLOW_WINDOW,
   shadowFindings,
   sharedNodeOf,
@@ -50,4 +56,5 @@ export {
   throughText,
   tunnelsTo,
   unknownPortsText,
+  withDeadline,
 } from "@ringwall/analysis";

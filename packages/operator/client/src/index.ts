@@ -78,6 +78,7 @@ export {
   findWorkload,
   fleetModel,
   isInScope,
+  labelsForRules,
   missingWorkload,
   readFleet,
   readFleetModel,

@@ -1,5 +1,11 @@
 import type { Task } from "@ringwall/actor";
-import { FleetTooLargeError, surelyPassesTests, testFindings } from "@ringwall/analysis";
+import {
+  endedRuleFindings,
+  FleetTooLargeError,
+  surelyPassesTests,
+  testDeadlineFindings,
+  testFindings,
+} from "@ringwall/analysis";
 import { ApiFailure } from "@ringwall/bus";
 import type { Admission, HeadTree, ProposedChange } from "@ringwall/config-tree";
 import { type Configuration, type Finding, hasErrors } from "@ringwall/policy";
@@ -67,10 +73,11 @@ export class TreeCheck {
     const oversized = mustFit
       ? yield* this.#renderCheck.findings(result, head ?? EMPTY_CONFIGURATION, isQuarantine)
       : [];
-    const warnings = [...oversized, ...result.warnings];
+    const { nowMs } = fleet;
+    const ended = endedRuleFindings(result, nowMs, head ?? EMPTY_CONFIGURATION);
+    const warnings = [...oversized, ...result.warnings, ...ended];
     if (hasErrors(oversized)) return { kind: "rejected", response: rejected(warnings) };
     const hasTests = (configuration.connectionTests ?? []).length > 0;
-    const { nowMs } = fleet;
     const broken = hasTests
       ? runTests(
           isQuarantine || restores,
@@ -103,9 +110,10 @@ function runTests(
   mustPass: boolean,
   ...given: Parameters<typeof testFindings>
 ): readonly Finding[] {
-  const [{ configuration }, workloads] = given;
+  const [tree, workloads] = given;
   try {
-    return surelyPassesTests(configuration, workloads) ? [] : testFindings(...given);
+    const failed = surelyPassesTests(tree.configuration, workloads) ? [] : testFindings(...given);
+    return [...failed, ...testDeadlineFindings(tree, workloads)];
   } catch (error) {
     if (!(error instanceof FleetTooLargeError)) throw error;
     const message = `connection tests can't run: ${error.message}`;

@@ -20,10 +20,19 @@ export function surelyPassesTests(
   configuration: Configuration,
   workloads: readonly WorkloadSpec[],
 ): boolean {
+  const narrowed = narrowToTests(configuration, workloads);
+  return narrowed !== undefined && failedTests(...narrowed).length === 0;
+}
+
+/** Returns the input of `surelyPassesTests`. Undefined if cutting it down would not pay. */
+export function narrowToTests(
+  configuration: Configuration,
+  workloads: readonly WorkloadSpec[],
+): [Configuration, WorkloadSpec[]] | undefined {
   const tests = (configuration.connectionTests ?? []).flatMap((document) => document.tests);
   const parties = tests.flatMap(({ from, to }) => [from, to]);
   const prefixes = [...new Set(parties.flatMap(({ cidr }) => cidr ?? []))];
-  if (prefixes.length > PREFIXES_MAX) return false;
+  if (prefixes.length > PREFIXES_MAX) return undefined;
   const ids = new Set(parties.map(({ workload }) => workload));
   const isSelected = labelFilter(
     parties.flatMap((party) => (party.workloads ? [party.workloads] : [])),
@@ -44,10 +53,5 @@ export function surelyPassesTests(
   const rulesets = configuration.rulesets.filter(
     rulesetFilter(labels.filter((_, at) => isKept[at])),
   );
-  return (
-    failedTests(
-      { ...configuration, rulesets },
-      filterFleet(workloads, (at) => isKept[at] === true),
-    ).length === 0
-  );
+  return [{ ...configuration, rulesets }, filterFleet(workloads, (at) => isKept[at] === true)];
 }

@@ -6,18 +6,23 @@ import type {
   ConnectionTestSpec,
   Finding,
   PartySpec,
+  RuleSpec,
   WorkloadSpec,
 } from "@ringwall/policy";
 import {
   type AssembledConfiguration,
   DOMAIN_PREFIX,
+  expiringRules,
+  isEnded,
   locateFindings,
   parseNamedDestination,
   visibleAddresses,
 } from "@ringwall/policy";
+import { deadlineText } from "@ringwall/rendered/decide";
 import { icmpTypesOfPorts, Protocol, protocolHasPorts, protocolName } from "@ringwall/wire";
 import { type Callers, hostRoute } from "../connections/address-classes.ts";
 import { ANY_PATTERN } from "../connections/conditions.ts";
+import { temporaryRules, withoutEnd } from "../deadlines/later-rules.ts";
 import type { ConnectionQuery } from "../explain/connection-paths.ts";
 import { ExplainError, explainConnection } from "../explain/explain-connection.ts";
 import { ruleLabel } from "../explain/explanation.ts";
@@ -30,7 +35,9 @@ import { askRules } from "../fleet/question.ts";
 import { masqueradeText } from "../fleet/source-nat.ts";
 import type { ConnectionVerdict } from "../fleet/verdict.ts";
 import { type FailedTest, failedTests } from "./failed-tests.ts";
-import { partPath, type TestPart } from "./test-part.ts";
+import { narrowToTests } from "./passes-tests.ts";
+import { assertionKey, failsAtSomeDeadline, laterFailures } from "./test-deadlines.ts";
+import type { TestPart } from "./test-part.ts";
 import { isAddressParty } from "./test-parties.ts";
 
 /** Maximum number of findings that name the responsible rule, which is slow on a large fleet. */
@@ -72,6 +79,58 @@ export function liveTestFindings(
   };
 }
 
+/**
+ * Like `testFindings` by the rules alone, but a test that fails only because a rule has ended is a warning.
+ * Time alone must not make a repo invalid.
+ */
+export function lintTestFindings(
+  tree: AssembledConfiguration,
+  workloads: readonly WorkloadSpec[],
+): Finding[] {
+  const { configuration } = tree;
+  const failures = failedTests(configuration, workloads);
+  const revive = (rules: readonly RuleSpec[]) => rules.map(withoutEnd);
+  const rulesets = configuration.rulesets.map((spec) => ({
+    ...spec,
+    ...(spec.rules && { rules: revive(spec.rules) }),
+    ...(spec.outbound && { outbound: revive(spec.outbound) }),
+  }));
+  const isTimed =
+    failures.length > 0 && expiringRules(configuration).some(({ rule }) => isEnded(rule));
+  const always = isTimed ? failedTests({ ...configuration, rulesets }, workloads) : failures;
+  const keys = new Set(always.map(assertionKey));
+  const classified = failures.map((each) => ({ ...each, isNew: keys.has(assertionKey(each)) }));
+  return toFindings(tree, workloads, RULES_ONLY, classified);
+}
+
+/**
+ * Returns a warning for each assertion that holds now, but only until a deadline. `failedTests` describes
+ * the parameters. Throws FleetTooLargeError.
+ */
+export function testDeadlineFindings(
+  { configuration, sources }: AssembledConfiguration,
+  workloads: readonly WorkloadSpec[],
+  model: FleetModel = RULES_ONLY,
+  needsEnforcement = false,
+): Finding[] {
+  if (!configuration.connectionTests?.length || temporaryRules(configuration).length === 0)
+    return [];
+  const runOn = (fleet: readonly WorkloadSpec[]) => (later: Configuration) =>
+    failedTests(later, fleet, undefined, model, needsEnforcement);
+  const narrowed = model === RULES_ONLY ? narrowToTests(configuration, workloads) : undefined;
+  // What passes in the smaller fleet passes in the whole one, so that is asked only about a failure.
+  if (narrowed !== undefined && !failsAtSomeDeadline(narrowed[0], runOn(narrowed[1]))) return [];
+  const findings = laterFailures(configuration, runOn(workloads)).map(
+    (failed): Finding => ({
+      path: assertionKey(failed),
+      rule: "test-expires",
+      message: `passes only until ${deadlineText(failed.fromUnixS)}; then ${describeFailure(configuration, workloads, failed)}`,
+      warning: true,
+    }),
+  );
+  return locateFindings(findings, sources);
+}
+
 function toFindings(
   { configuration, sources }: AssembledConfiguration,
   workloads: readonly WorkloadSpec[],
@@ -80,7 +139,7 @@ function toFindings(
 ): Finding[] {
   const enforced = workloads.map((each) => ({ ...each, enforced: true }));
   const findings = failures.map((failed, at): Finding => {
-    const path = `connectionTests[${failed.document}].tests[${failed.test}].${partPath(failed.part)}`;
+    const path = assertionKey(failed);
     const why =
       enforcementReason(failed) ??
       unpublishedReason(model, failed) ??

@@ -38,6 +38,8 @@ export interface ConnectionChange {
   readonly outside: boolean;
   /** Number of affected pairs of a source workload address and a destination workload. */
   readonly pairs: number;
+  /** Present if this lasts only until a deadline. */
+  readonly until?: string;
 }
 
 /**

@@ -1,5 +1,5 @@
 import { type BitSet, EMPTY } from "./bit-set.ts";
-import type { AllowedRange, InboundAccess, Reachability } from "./reachability.ts";
+import type { AllowedRange, InboundAccess, LaterReach, Reachability } from "./reachability.ts";
 
 /** A port range with the number of source and destination pairs for which it is allowed. */
 export interface PortShare extends AllowedRange {
@@ -18,6 +18,30 @@ export interface MatrixCell {
   readonly partly: number;
   /** Each pair's ports are counted once. Ranges of different pairs may overlap. */
   readonly ports: readonly PortShare[];
+  /** Present if the end of a rule changes the cell: when, and to what. Unless `isExact`, it may be earlier. */
+  readonly later?: MatrixCell & Omit<LaterReach, "reach">;
+}
+
+type Cells = readonly (readonly MatrixCell[])[];
+
+/** Computes some cells, each with the first change that a deadline brings. */
+export function withLaterCells(
+  reach: Reachability,
+  compute: (reach: Reachability) => Cells,
+): Cells {
+  const periods = reach
+    .later()
+    .map(({ reach: later, ...time }) => ({ time, cells: compute(later) }));
+  return compute(reach).map((cells, row) =>
+    cells.map((cell, column) => {
+      for (const { time, cells: all } of periods) {
+        const later = all[row]?.[column] ?? cell;
+        if (JSON.stringify(later) !== JSON.stringify(cell))
+          return { ...cell, later: { ...later, ...time } };
+      }
+      return cell;
+    }),
+  );
 }
 
 class CellCounter {

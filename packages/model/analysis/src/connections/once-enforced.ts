@@ -27,16 +27,27 @@ export function changesOnceEnforced(
     exemptions,
     assumeEnforced: true,
   });
-  const all = compareConnections(fleet, workloads);
+  const rest = subtractChanges(compareConnections(fleet, workloads), current);
+  return hasChanges(rest) ? rest : undefined;
+}
+
+/** Removes the entries that `current` has too. */
+export function subtractChanges(
+  all: ConnectionChanges,
+  current: ConnectionChanges,
+): ConnectionChanges {
   const opens = subtractInbound(all.opens, current.opens);
   const closes = subtractInbound(all.closes, current.closes);
   const outbound = all.outbound && {
     opens: subtractOutbound(all.outbound.opens, current.outbound?.opens ?? []),
     closes: subtractOutbound(all.outbound.closes, current.outbound?.closes ?? []),
   };
-  const lists = [opens, closes, outbound?.opens ?? [], outbound?.closes ?? []];
-  if (lists.every(({ length }) => length === 0)) return undefined;
   return { opens, closes, ...(outbound && { outbound }) };
+}
+
+/** True if any connection opens or closes. */
+export function hasChanges({ opens, closes, outbound }: ConnectionChanges): boolean {
+  return [opens, closes, outbound?.opens, outbound?.closes].some((list) => list?.length);
 }
 
 /** Removes the destinations for which `listed` has the same connections. */
@@ -65,7 +76,8 @@ function subtractOutbound(
   changes: readonly OutboundChange[],
   listed: readonly OutboundChange[],
 ): OutboundChange[] {
-  const keyOf = ({ callers: _, ...connections }: OutboundChange) => JSON.stringify(connections);
+  const keyOf = ({ callers: _, until: __, ...connections }: OutboundChange) =>
+    JSON.stringify(connections);
   const known = Map.groupBy(listed, keyOf);
   return changes.flatMap((change) => {
     const ids = new Set(known.get(keyOf(change))?.flatMap(({ callers }) => callers));

@@ -17,6 +17,8 @@ export interface OutboundChange {
   readonly domains?: readonly string[];
   /** Names whose addresses are allowed both before and after the change. */
   readonly exceptDomains?: readonly string[];
+  /** Present if this lasts only until a deadline. */
+  readonly until?: string;
 }
 
 /** The connections out of the fleet that a change opens and closes, most sources first. */

@@ -7,11 +7,13 @@ import type {
   WorkloadSpec,
 } from "@ringwall/policy";
 import { append } from "@ringwall/policy";
+import { deadlineText } from "@ringwall/rendered/decide";
 import { type Protocol, RuleAction, RuleDirection } from "@ringwall/wire";
+import { afterDeadline, deadlinesOf, temporaryRules } from "../deadlines/later-rules.ts";
 import { type FleetModel, RULES_ONLY } from "../fleet/fleet-model.ts";
 import { routesOf } from "./address-classes.ts";
 import { type BitSet, EMPTY, membersOf, memberTest } from "./bit-set.ts";
-import { ComparedFleet, type Endpoint } from "./compared-fleet.ts";
+import { ComparedFleet, type Endpoint, prefixesOf } from "./compared-fleet.ts";
 import { ANY_PATTERN, splitByCondition } from "./conditions.ts";
 import { allowedPeers, allPeers, type Grant, intersectGrants } from "./grants.ts";
 import { Senders } from "./senders.ts";
@@ -47,12 +49,29 @@ export interface AllowingRule {
   readonly called: readonly number[];
 }
 
+/** The reachability from a deadline on. */
+export interface LaterReach {
+  readonly from: string;
+  /** False if deadlines before this one were skipped. */
+  readonly isExact: boolean;
+  readonly reach: Reachability;
+}
+
+/** Each deadline costs an evaluation of the whole fleet. */
+const LATER_MAX = 5;
+
 /**
  * All-pairs reachability under the rules of one configuration, regardless of modes. This is cheap
  * because rules treat most workloads alike, so a fleet has few distinct entrances and source sets.
  * Throws FleetTooLargeError.
  */
 export class Reachability {
+  readonly #input: {
+    configuration: Configuration;
+    workloads: readonly WorkloadSpec[];
+    model: FleetModel;
+  };
+  #later: readonly LaterReach[] | undefined;
   readonly #fleet: ComparedFleet;
   readonly #senders: Senders | undefined;
   /** Cache of `#grantsTo`, keyed by a destination's inbound grants and its endpoints. */
@@ -74,9 +93,11 @@ export class Reachability {
     configuration: Configuration,
     workloads: readonly WorkloadSpec[],
     model: FleetModel = RULES_ONLY,
+    prefixes: readonly string[] = [],
   ) {
+    this.#input = { configuration, workloads, model };
     this.owners = model.networkOwners(workloads);
-    this.#fleet = new ComparedFleet(undefined, configuration, workloads);
+    this.#fleet = new ComparedFleet(undefined, configuration, workloads, { prefixes });
     this.modes = this.owners.flatMap((owner) => this.#fleet.modes[owner] ?? []);
     const { classes, hasOutbound, after } = this.#fleet;
     this.#senders = hasOutbound ? new Senders(after, () => true) : undefined;
@@ -86,6 +107,20 @@ export class Reachability {
       this.#classesOf.push(members);
       for (const member of new Set(members)) append(this.#holders, member, at);
     }
+  }
+
+  /** Returns the reachability after each of the next deadlines, and after the last one. */
+  later(): readonly LaterReach[] {
+    const { configuration, workloads, model } = this.#input;
+    const times = deadlinesOf(temporaryRules(configuration));
+    this.#later ??= times.flatMap((unixS, at) => {
+      if (at >= LATER_MAX && at < times.length - 1) return [];
+      const later = afterDeadline(configuration, unixS);
+      // An ended grant is gone, but its prefixes can still be asked about.
+      const reach = new Reachability(later, workloads, model, prefixesOf(configuration));
+      return { from: deadlineText(unixS), isExact: at <= LATER_MAX, reach };
+    });
+    return this.#later;
   }
 
   /**

@@ -1,4 +1,5 @@
 /** Drafts the rulesets that would allow denied connections, and checks them by evaluating them. */
+
 import {
   admit,
   type Configuration,
@@ -7,6 +8,7 @@ import {
   effectiveWorkloads,
   type RulesetSpec,
 } from "@ringwall/policy";
+import { withoutTemporaryAccess } from "../deadlines/later-rules.ts";
 import { connectionVerdict } from "../fleet/connection-verdict.ts";
 import type { FleetModel } from "../fleet/fleet-model.ts";
 import { translate } from "../fleet/translation.ts";
@@ -57,12 +59,22 @@ function lacksRule({ by }: ConnectionVerdict): boolean {
  * Throws ExplainError.
  */
 export function draftRules(
-  configuration: Configuration,
+  current: Configuration,
   fleet: FleetModel,
-  connections: readonly AskedConnection[],
+  given: readonly AskedConnection[],
   selectable?: (workload: EffectiveWorkload) => Labels,
 ): RuleDraft | undefined {
-  if (!connections.some(({ verdict }) => lacksRule(verdict))) return undefined;
+  if (!given.some(({ verdict }) => lacksRule(verdict))) return undefined;
+  // A draft must not rely on temporary access at one end, nor make such access permanent.
+  const configuration = withoutTemporaryAccess(current);
+  const connections = given.flatMap((asked) => {
+    if (configuration === current) return asked;
+    const verdict = connectionVerdict(configuration, fleet, {
+      ...asked.query,
+      isVerdictOnly: true,
+    });
+    return lacksRule(verdict) === lacksRule(asked.verdict) ? { ...asked, verdict } : [];
+  });
   const members = effectiveWorkloads(configuration, fleet.workloads);
   const labelled = members.map(({ workload, labels }) => ({ ...workload, labels }));
   const index = new FleetIndex(
@@ -80,9 +92,9 @@ export function draftRules(
     ...{ rulesets: [], needed, allows: 0, obstacles: [...obstacles, ...more], notes: [] },
     ...{ alsoFrom: [], alsoTo: [], closes: { inbound: [], outbound: [] }, failingTests: [] },
   });
-  const advance = (attempt: Attempt, current: Configuration, verdict: ConnectionVerdict) => {
+  const advance = (attempt: Attempt, drafted: Configuration, verdict: ConnectionVerdict) => {
     const isRetry = attempt.stage === "first";
-    const rules = neededRules(current, fleet, { ...attempt.asked, verdict }, isRetry);
+    const rules = neededRules(drafted, fleet, { ...attempt.asked, verdict }, isRetry);
     const found = [
       ...obstaclesOf(configuration, index, verdict, rules),
       ...poolObstacles(pools, index, rules),

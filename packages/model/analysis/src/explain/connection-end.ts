@@ -1,7 +1,7 @@
 import { compareBytes } from "@ringwall/byte-order";
 import { matches } from "@ringwall/labels";
 import type { Configuration, PolicyRule, RuleList, RulesetSpec } from "@ringwall/policy";
-import { authoredRules, joinPolicyRules, rulesetCompiler } from "@ringwall/policy";
+import { authoredRules, grantIdOf, joinPolicyRules, rulesetCompiler } from "@ringwall/policy";
 import { appliesTo, compareRules, type Decision, decide } from "@ringwall/rendered/decide";
 import { memoize, RuleAction, RuleDirection, RuleTier } from "@ringwall/wire";
 import { type BitSet, EMPTY } from "../connections/bit-set.ts";
@@ -106,7 +106,9 @@ export class ConnectionEnd {
     const [rule] = this.#verdicts(denies);
     const end = this.#list === "rules" ? "destination" : "source";
     const denial = { end, workload: this.query.local.workload.id } as const;
-    const closing = [...this.#inScope.values()].filter(({ tier }) => tier === undefined);
+    const closing = [...this.#inScope.values()].filter(
+      (each) => each.tier === undefined && grantIdOf(each) === undefined,
+    );
     return {
       allowed,
       rules: this.#verdicts(withAction(RuleAction.ALLOW)).sort(

@@ -1,9 +1,11 @@
 /** The result types of `explainConnection`. */
+
 import type { ActionName, ModeName, PolicyRule, TierName } from "@ringwall/policy";
+import type { RuleDeadline } from "../deadlines/rule-deadline.ts";
 
 /** The part of a rule that failed to match a connection. */
 export type MissedCheck =
-  "disabled" | "direction" | "scope" | "peer" | "protocol" | "port" | "interface";
+  "ended" | "disabled" | "direction" | "scope" | "peer" | "protocol" | "port" | "interface";
 
 /** One reason why a rule does not match. */
 export interface Miss {
@@ -13,7 +15,7 @@ export interface Miss {
 }
 
 /** The result of evaluating one rule against a connection. */
-export interface RuleVerdict {
+export interface RuleVerdict extends RuleDeadline {
   readonly ruleset: string;
   /** Present for a rule of the ruleset's `outbound` list. */
   readonly list?: "outbound";

@@ -1,5 +1,7 @@
 /** The sentences of an explanation. */
+
 import { abbreviateList } from "@ringwall/basics";
+import { withDeadline } from "../deadlines/rule-deadline.ts";
 import type { EndReport } from "./connection-end.ts";
 import type { ConnectionExplanation, Denial, RuleVerdict, UsedExemption } from "./explanation.ts";
 import { throughText } from "./phrases.ts";
@@ -15,7 +17,8 @@ export function reasonFor(
 /** Describes the rules that allow a connection at one end. */
 export function allowReason({ rules, passedBy }: EndReport): string {
   const [first] = rules;
-  const by = first === undefined ? "default" : abbreviateList(rules.map(describeRule), 1);
+  const texts = rules.map((rule) => withDeadline(describeRule(rule), rule));
+  const by = first === undefined ? "default" : abbreviateList(texts, 1);
   return `allowed${throughText(first?.interfaces)} by ${by}${afterPass(passedBy)}`;
 }
 
@@ -28,7 +31,7 @@ export function denyReason({
   if (deniedBy?.rule !== undefined) {
     const { formerHolders = [] } = deniedBy.rule;
     const former = formerHolders.length === 0 ? "" : `; ${formerHoldersText(formerHolders)}`;
-    return `${describeRule(deniedBy.rule)} denies it${afterPass(passedBy)}${former}`;
+    return `${withDeadline(describeRule(deniedBy.rule), deniedBy.rule)} denies it${afterPass(passedBy)}${former}`;
   }
   const closed = deniedBy === undefined ? "" : `${closedText(deniedBy)} and `;
   if (nearest === undefined && closed === "" && passedBy.length === 0) return "there is no rule";

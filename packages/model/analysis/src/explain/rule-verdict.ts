@@ -1,22 +1,22 @@
 /** Compares one authored rule with a connection, and reports which of its parts do not match. */
 
 import { formatSelector, matches } from "@ringwall/labels";
-import type {
-  AuthoredRule,
-  EffectiveWorkload,
-  EntrySpec,
-  PeerSpec,
-  PortSpan,
-  RuleSpec,
-  RulesetSpec,
-} from "@ringwall/policy";
 import {
+  type AuthoredRule,
   authoredQuarantineRole,
   authoredRuleId,
+  type EffectiveWorkload,
+  type EntrySpec,
+  grantIdOf,
   matchesNothing,
+  type PeerSpec,
+  type PortSpan,
   portsOfEntries,
+  type RuleSpec,
+  type RulesetSpec,
 } from "@ringwall/policy";
 import { ruleId, withQuarantineRole } from "@ringwall/rendered";
+import { GRANT_PREFIX } from "@ringwall/rendered/decide";
 import {
   formatIcmpTypes,
   icmpTypesOfPorts,
@@ -28,6 +28,7 @@ import {
 import { EMPTY } from "../connections/bit-set.ts";
 import { matchesCondition } from "../connections/conditions.ts";
 import type { HostExemptions } from "../connections/exemption-rules.ts";
+import { deadlinePhrase, ruleDeadline } from "../deadlines/rule-deadline.ts";
 import { podsText, policyRuleName, policyTitle } from "../network-policies/ruleset-policy.ts";
 import type { Detail, Miss, MissedCheck, RuleVerdict } from "./explanation.ts";
 import { throughText } from "./phrases.ts";
@@ -54,6 +55,7 @@ export interface EndQuery extends Detail {
 
 /** Cost of each mismatch when ranking rules. The further from the rule's intent, the higher. */
 const WEIGHTS: Readonly<Record<MissedCheck, number>> = {
+  ended: 8,
   interface: 9,
   disabled: 10,
   port: 11,
@@ -88,6 +90,8 @@ export function ruleVerdict(
   } else if (rule.enabled === false) {
     misses.push({ check: "disabled", reason: "it is disabled" });
   }
+  const deadline = ruleDeadline(rule);
+  if (deadline.hasEnded) misses.push({ check: "ended", reason: `it ${deadlinePhrase(deadline)}` });
   const listed = list === "rules" ? "inbound" : "outbound";
   if ((rule.direction ?? listed).trim().toLowerCase() !== listed) {
     misses.push({ check: "direction", reason: `its direction is ${rule.direction}` });
@@ -118,6 +122,7 @@ export function ruleVerdict(
   }
   const domains = found.flatMap(({ domain }) => domain ?? []);
   const formerHolders = [...new Set(found.flatMap((each) => each.formerHolders))];
+  const idPrefix = grantIdOf(ruleset) === undefined ? "" : GRANT_PREFIX;
   return {
     ruleset: ruleset.name,
     ...(list === "outbound" && { list }),
@@ -126,10 +131,11 @@ export function ruleVerdict(
     ...(ruleset.tier !== undefined && { tier: ruleset.tier, action }),
     ...(protocol !== undefined && {
       renderedId: withQuarantineRole(
-        ruleId(authoredRuleId(ruleset.name, rule, list), protocol),
+        ruleId(idPrefix + authoredRuleId(ruleset.name, rule, list), protocol),
         authoredQuarantineRole(ruleset, rule),
       ),
     }),
+    ...deadline,
     peers: found.map(({ text }) => text),
     entries: matching,
     ...(interfaces && { interfaces }),

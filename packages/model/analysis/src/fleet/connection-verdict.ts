@@ -15,7 +15,13 @@ import { withSourceDrops } from "./source-drops.ts";
 import { withSourceNat } from "./source-nat.ts";
 import { translate } from "./translation.ts";
 import { withUnknownAddresses } from "./unknown-addresses.ts";
-import { type ConnectionVerdict, canPass, openness, type VerdictGap } from "./verdict.ts";
+import {
+  type ConnectionVerdict,
+  canPass,
+  decidingDeadline,
+  openness,
+  type VerdictGap,
+} from "./verdict.ts";
 
 /**
  * What lies between a question and the rules, outermost first. A stage asks the stages after it, once or
@@ -58,7 +64,10 @@ export function connectionVerdict(
     ...(mayPass && { mayPass }),
     service,
     ...(refusedShare && { refusedShare }),
-    endpoints: all.map(({ target, allowed, by }) => ({ ...target, allowed, by })),
+    endpoints: all.map((each) => {
+      const expires = decidingDeadline(each);
+      return { ...each.target, allowed: each.allowed, by: each.by, ...(expires && { expires }) };
+    }),
     ...distinctCaveats(
       [
         `the service ${service} sends it to ${target.workload}, port ${target.port}`,

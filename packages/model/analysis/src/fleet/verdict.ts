@@ -70,12 +70,22 @@ export interface ConnectionVerdict extends Omit<ConnectionExplanation, "by" | "e
   readonly service?: string;
   /** The fraction of the calls to that address that its route refuses, whatever the rules say. Absent if none. */
   readonly refusedShare?: number;
-  readonly endpoints?: readonly (ServiceTarget & Pick<ConnectionVerdict, "allowed" | "by">)[];
+  /** `expires` is the endpoint's `decidingDeadline`. */
+  readonly endpoints?: readonly (ServiceTarget &
+    Pick<ConnectionVerdict, "allowed" | "by"> & { readonly expires?: string })[];
 }
 
 /** Adds a gap that can reverse the verdict. */
 export function withGap(verdict: ConnectionVerdict, gap: VerdictGap): ConnectionVerdict {
   return { ...verdict, ...(!verdict.allowed && { mayPass: true }), gaps: [...verdict.gaps, gap] };
+}
+
+/** Returns the first deadline among the rules that have decided a verdict. */
+export function decidingDeadline(verdict: ConnectionVerdict): string | undefined {
+  return [verdict, verdict.outbound, { deniedBy: verdict.inboundDeniedBy, rules: [], passedBy: [] }]
+    .flatMap((end) => [...(end?.rules ?? []), ...(end?.passedBy ?? []), end?.deniedBy?.rule])
+    .flatMap((rule) => rule?.expires ?? [])
+    .sort()[0];
 }
 
 /** Adds a note. */

@@ -6,9 +6,11 @@ import { FleetTooLargeError } from "../connections/compared-fleet.ts";
 import { placeholder } from "../connections/recorded-callers.ts";
 import { RecordedConnections } from "../connections/recorded-connections.ts";
 import { withHosts } from "../connections/selector-filters.ts";
+import { temporaryRuleTest } from "../deadlines/later-rules.ts";
 import type { FlowTable } from "./flow-table.ts";
 import { protocolOf, recordedPort } from "./protocol.ts";
 import { recordedFallbacks } from "./recorded-fallbacks.ts";
+import { withoutGrantLabel } from "./replicas.ts";
 import { candidatesOf, recordedCaller, type Source } from "./source.ts";
 import type { ObservedFlow } from "./stored-day.ts";
 
@@ -92,6 +94,7 @@ function batchEvaluator(
     recordedFallbacks(table),
   );
   const relabel = createRelabeller(recorded);
+  const isTemporary = temporaryRuleTest(configuration.rulesets);
 
   const verdictOf = (workload: string, source: Source, { protocol, port }: ObservedFlow) =>
     recorded.verdict(
@@ -119,7 +122,9 @@ function batchEvaluator(
     if (found.isConditional && !wasSelected)
       return { ...flow, verdict: FlowVerdict.UNKNOWN, rule: "", deniedBy: "" };
     if (wasSelected || flow.verdict === FlowVerdict.UNSPECIFIED) return flow;
-    return { ...flow, verdict: FlowVerdict.NOT_ALLOWED, rule: "", deniedBy: rule };
+    // Its former rule tells a suggestion that the flow was meant to end.
+    const former = isTemporary(flow.rule) ? flow.rule : "";
+    return { ...flow, verdict: FlowVerdict.NOT_ALLOWED, rule: former, deniedBy: rule };
   };
 
   /**
@@ -165,7 +170,7 @@ function createRelabeller(recorded: RecordedConnections): (source: Source) => So
     const { workload: id, labels, others } = party;
     const result = parties.get(party) ?? {
       ...party,
-      labels: id === "" ? labels : recorded.labelsOf({ id, labels }),
+      labels: id === "" ? labels : withoutGrantLabel(recorded.labelsOf({ id, labels })),
       others: others.map(relabelParty),
     };
     parties.set(party, result);

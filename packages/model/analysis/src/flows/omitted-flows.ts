@@ -16,7 +16,7 @@ export interface OmittedFlow<Reason = RulesetLimit | PolicyLimit> {
   readonly workload: string;
   readonly direction: FlowDirection;
   readonly flow: ObservedFlow;
-  readonly reason: "denied" | "ephemeral-port" | Reason;
+  readonly reason: "denied" | "temporary" | "ephemeral-port" | Reason;
 }
 
 /** The flows that a suggestion is made from. */
@@ -24,6 +24,8 @@ export interface FlowSource {
   readonly table: FlowTable;
   readonly span: Span;
   readonly isDenied: (workload: string, flow: ObservedFlow) => boolean;
+  /** True for the id of a rule with a deadline. A flow that only such a rule allows, or allowed, gets no rule. */
+  readonly isTemporary: (rule: string) => boolean;
   /** True for a workload whose always-accepted flows should get rules all the same. Default: for none. */
   readonly coversAlwaysAccepted?: ((workload: string) => boolean) | undefined;
 }
@@ -33,7 +35,7 @@ export interface FlowSource {
  * `allow` writes the rule, or returns why it cannot.
  */
 export function allowNeededFlows<Reason extends string>(
-  { table, span, isDenied, coversAlwaysAccepted }: FlowSource,
+  { table, span, isDenied, isTemporary, coversAlwaysAccepted }: FlowSource,
   workload: string,
   allow: (flow: ObservedFlow) => Reason | undefined,
 ): OmittedFlow<Reason>[] {
@@ -44,13 +46,17 @@ export function allowNeededFlows<Reason extends string>(
     let reason: OmittedFlow<Reason>["reason"] | undefined;
     if (isDenied(workload, flow)) reason = "denied";
     else if (flow.answer === FlowAnswer.UNANSWERED) continue;
+    else if (isTemporary(flow.rule)) reason = "temporary";
     else reason = flow.answer === FlowAnswer.EPHEMERAL ? "ephemeral-port" : allow(flow);
     if (reason === undefined) allowed.add(flowKey(flow));
     else append(left, reason, flow);
   }
   return [...left].flatMap(([reason, flows]) =>
     mergeAcrossDays(flows)
-      .filter((flow) => reason !== "ephemeral-port" || !allowed.has(flowKey(flow)))
+      .filter(
+        (flow) =>
+          (reason !== "ephemeral-port" && reason !== "temporary") || !allowed.has(flowKey(flow)),
+      )
       .map((flow) => ({ workload, direction: table.direction, flow, reason })),
   );
 }

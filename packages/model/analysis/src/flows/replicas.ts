@@ -27,10 +27,16 @@ export function isRevisionLabel(key: string): boolean {
   return REVISION_LABELS.has(key);
 }
 
+/** Leaves out the label by which a grant selects a workload. */
+export function withoutGrantLabel(labels: Labels): Labels {
+  if (!(WORKLOAD_LABEL in labels)) return labels;
+  const { [WORKLOAD_LABEL]: _, ...others } = labels;
+  return others;
+}
+
 /** Returns the labels that last: not the one that a grant adds, nor those of a pod's revision. */
 export function stableLabels(all: Labels): Labels {
-  const { [WORKLOAD_LABEL]: granted, ...others } = all;
-  const labels = granted === undefined ? all : others;
+  const labels = withoutGrantLabel(all);
   if (!Object.hasOwn(labels, NAMESPACE_LABEL)) return labels;
   return Object.fromEntries(Object.entries(labels).filter(([key]) => !REVISION_LABELS.has(key)));
 }

@@ -2,6 +2,7 @@ import { compareBytes } from "@ringwall/byte-order";
 import { matches, selectorTerms } from "@ringwall/labels";
 import type { RulesetSpec, SelectorSpec } from "@ringwall/policy";
 import { protocolName } from "@ringwall/wire";
+import { temporaryRuleTest } from "../deadlines/later-rules.ts";
 import { createDenyTest, type RuleDocuments } from "./denied-by-rule.ts";
 import { FleetIndex, type Labelled, type Labels } from "./fleet-index.ts";
 import type { FlowTable, Span } from "./flow-table.ts";
@@ -83,6 +84,7 @@ export function suggestRules(request: SuggestionRequest): Suggestion {
   const isRegistered = (id: string) => index.labelsOf(id) !== undefined;
   const recorded = [...fleet, ...deletedGuests(table, isRegistered, span.sinceS)];
   const isDenied = createDenyTest(request.configuration, recorded, table, span);
+  const isTemporary = temporaryRuleTest(request.configuration.rulesets);
   const required = selectorTerms(selector).filter(
     ({ operator }) => operator === "in" || operator === "present",
   );
@@ -97,7 +99,7 @@ export function suggestRules(request: SuggestionRequest): Suggestion {
     const draft = drafts.get(key) ?? new RulesetDraft(scope);
     const allowed: Call[] = [];
     const namesOf = suggestedNames(table.flowsTo(id, span));
-    const left = allowNeededFlows({ ...request, isDenied }, id, (flow) => {
+    const left = allowNeededFlows({ ...request, isDenied, isTemporary }, id, (flow) => {
       const target = targetOf(flow);
       if (target === undefined) return "other-protocol";
       if (isEmpty(scope)) return "no-labels";

@@ -9,6 +9,7 @@ import {
 import { authoredIdOf } from "@ringwall/rendered/decide";
 import { placeholder } from "../connections/recorded-callers.ts";
 import { RecordedConnections } from "../connections/recorded-connections.ts";
+import { withRulesEnded } from "../deadlines/later-rules.ts";
 import { type FlowEvidence, type RecordedEnd, recordedEnds } from "./check-flows.ts";
 import type { Span } from "./flow-table.ts";
 import { protocolOf, recordedPort } from "./protocol.ts";
@@ -55,11 +56,13 @@ export interface UnusedRule {
  * Returns the enabled allow rules that no flow used, ordered by ruleset. A rule is used if a host
  * reported it as a flow's deciding rule, or if it would decide a recorded flow today, so a rule
  * that is newer than its traffic is not reported. Deny and pass rules are meant to match rarely,
- * and the rules of Kubernetes policies are not in the tree, so neither are listed. Throws
- * FleetTooLargeError.
+ * rules with a deadline end by themselves, and those of Kubernetes policies are not in the tree,
+ * so none of them are listed. Throws FleetTooLargeError.
  */
 export function* unusedRules(fleet: UnusedRulesInput): Generator<void, UnusedRule[], void> {
-  const { configuration, span, recordingNodeOf, guestGaps = 0 } = fleet;
+  const { span, recordingNodeOf, guestGaps = 0 } = fleet;
+  // A rule that a temporary one stands in for is needed again at the deadline.
+  const configuration = withRulesEnded(fleet.configuration, () => true);
   const registered = new Set(fleet.workloads.map(({ id }) => id));
   // A job has no pod between its runs, so its rules are evaluated for a deleted one.
   const deleted = deletedGroups(fleet.inbound.table, registered, span.sinceS);
@@ -155,6 +158,7 @@ function allowRules({ rulesets }: Configuration): Pick<UnusedRule, "id" | "direc
     .flatMap((ruleset) =>
       authoredRules(ruleset)
         .filter(({ rule }) => rule.enabled !== false && (rule.action ?? "allow") === "allow")
+        .filter(({ rule }) => rule.expires === undefined)
         .map(({ rule, list }) => ({
           id: authoredRuleId(ruleset.name, rule, list),
           direction: list === "rules" ? "inbound" : "outbound",

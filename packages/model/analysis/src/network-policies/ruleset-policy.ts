@@ -77,6 +77,8 @@ export function toPolicyRule(
   const { entries = [] } = rule;
   const isEveryPort = entries.some(({ protocol }) => protocol === "any");
   const ports = isEveryPort ? [] : entries.flatMap(toPorts);
+  // A NetworkPolicy has no deadline, and would allow forever.
+  if (rule.expires !== undefined) return undefined;
   if (tier !== undefined || rule.interfaces || !isComplete(peers) || !isComplete(ports))
     return undefined;
   const isEveryPeer = ["0.0.0.0/0", "::/0"].every((all) =>

@@ -1,6 +1,7 @@
 import { compareBytes } from "@ringwall/byte-order";
 import { matches } from "@ringwall/labels";
 import { append } from "@ringwall/policy";
+import { temporaryRuleTest } from "../deadlines/later-rules.ts";
 import { createDenyTest } from "../flows/denied-by-rule.ts";
 import type { Labelled } from "../flows/fleet-index.ts";
 import type { FlowTable } from "../flows/flow-table.ts";
@@ -150,7 +151,8 @@ function collectRules(
   direction: FlowDirection,
 ): DirectionRules {
   const table = tables[direction];
-  const source = { table, span, isDenied: createDenyTest(configuration, recorded, table, span) };
+  const isDenied = createDenyTest(configuration, recorded, table, span);
+  const source = { table, span, isDenied, isTemporary: temporaryRuleTest(configuration.rulesets) };
   const opposite = direction === "inbound" ? tables.outbound : tables.inbound;
   const resolver = new RemoteResolver(applications, readPod, fleet, opposite);
   const rules = new Map<Application, PolicyRules>();

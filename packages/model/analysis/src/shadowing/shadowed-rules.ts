@@ -113,6 +113,7 @@ function shadows(earlier: WholeRule, later: WholeRule, passes: readonly PolicyRu
   const [a, b] = [earlier.first, later.first];
   if (earlier === later || a.direction !== b.direction || a.tier > b.tier) return false;
   if (a.interfaces !== undefined) return false;
+  if ((a.expiresUnixS ?? Infinity) < (b.expiresUnixS ?? Infinity)) return false;
   const isSameTier = a.tier === b.tier;
   if (isSameTier ? a.tier === RuleTier.ORDINARY : a.action === RuleAction.PASS) return false;
   const coversTraffic = later.parts.every(({ rule, ports }) =>

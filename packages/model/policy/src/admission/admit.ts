@@ -24,6 +24,8 @@ export interface AdmitOptions {
   readonly unreadable?: ReadonlySet<string>;
   /** Leave out the advice to split a document, for one that nobody wrote. Default: false. */
   readonly omitsAdvice?: boolean;
+  /** With the time, the refusal of a duration as a deadline has the text to write. */
+  readonly nowMs?: number | undefined;
 }
 
 /**
@@ -47,7 +49,7 @@ export function admit(configuration: Configuration, options: AdmitOptions = {}):
 export function checkDocuments(
   configuration: Configuration,
   known: KnownNames,
-  { fullPaths = false, omitsAdvice = false }: AdmitOptions,
+  { fullPaths = false, omitsAdvice = false, nowMs }: AdmitOptions,
 ): { findings: Finding[]; ruleIds: Iterable<string> } {
   const findings: Finding[] = [];
   const note: AddFinding = (path, rule, problem, advice) => {
@@ -60,7 +62,7 @@ export function checkDocuments(
     rulesets.length === 1 && !fullPaths ? "" : `rulesets[${index}]`;
   const seenIds = new Map<string, string>();
   rulesets.forEach((ruleset, index) => {
-    checkRuleset(ruleset, prefixOf(index), known, seenIds, note);
+    checkRuleset(ruleset, prefixOf(index), known, seenIds, note, nowMs);
   });
   services.forEach((service, index) => {
     const prefix = `services[${index}]`;
@@ -108,9 +110,9 @@ export function checkDocuments(
 }
 
 /** Returns a tree's parse findings and admission findings, each with file, line and path. */
-export function admitTree(tree: ParsedTree): Finding[] {
+export function admitTree(tree: ParsedTree, nowMs?: number): Finding[] {
   const found = [
-    ...admit(tree.configuration, { fullPaths: true, unreadable: tree.unreadable }),
+    ...admit(tree.configuration, { fullPaths: true, unreadable: tree.unreadable, nowMs }),
     ...checkStoredForms(tree.configuration),
   ];
   return sortFindings([...tree.findings, ...locateFindings(found, tree.sources)]);

@@ -9,8 +9,13 @@ import type { AddFinding } from "./add-finding.ts";
 const YEARS = { first: 2000, last: 2099 };
 
 /** Checks a rule's deadline. One that has passed is valid, so that time alone never breaks a tree. */
-export function checkExpires({ expires }: RuleSpec, path: string, note: AddFinding): void {
-  const problem = expires === undefined ? undefined : expiresProblem(expires);
+export function checkExpires(
+  { expires }: RuleSpec,
+  path: string,
+  note: AddFinding,
+  nowMs?: number,
+): void {
+  const problem = expires === undefined ? undefined : expiresProblem(expires, nowMs);
   if (problem !== undefined) note(path, "expires", problem);
 }
 

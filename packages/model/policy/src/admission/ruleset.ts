@@ -27,6 +27,7 @@ export function checkRuleset(
   known: KnownNames,
   seenIds: Map<string, string>,
   note: AddFinding,
+  nowMs?: number,
 ): void {
   checkName(ruleset.name, joinPath(prefix, "name"), note);
   checkSelector(ruleset.scope, joinPath(prefix, "scope"), note, {
@@ -52,7 +53,7 @@ export function checkRuleset(
     checkRule(rule, path, known, note);
     checkDomains(authored, path, note);
     checkInterfaces(authored, `${path}.interfaces`, note);
-    checkExpires(rule, `${path}.expires`, note);
+    checkExpires(rule, `${path}.expires`, note, nowMs);
     checkRuleId(ruleset.name, authored, prefix, seenIds, note);
   }
 }

@@ -127,7 +127,7 @@ export async function readDeclaredRepo(
     policy.put(layer, path, text);
   }
   let documents = policy.effective();
-  let findings = admitTree(documents);
+  let findings = admitTree(documents, Date.now());
   const needsOthers = others === "all" || findings.some(({ rule }) => UNKNOWN_NAMES.has(rule));
   let otherFiles: readonly TreeFile[] = [];
   const operator =
@@ -137,7 +137,9 @@ export async function readDeclaredRepo(
     for (const { layer, path, text } of otherFiles) policy.put(layer, path, text);
     documents = policy.effective();
     // Findings in other repos' files are for their owners.
-    findings = admitTree(documents).filter(({ file }) => !file || rendered.sources.has(file));
+    findings = admitTree(documents, Date.now()).filter(
+      ({ file }) => !file || rendered.sources.has(file),
+    );
   }
   const downgraded = downgradeUnlessWritten(findings);
   if (hasErrors(downgraded)) throw invalidRepoError(locateFindings(findings, rendered, folder));

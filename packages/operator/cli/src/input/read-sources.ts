@@ -2,8 +2,10 @@ import { type FindingLine, OperatorError } from "@ringwall/basics";
 import type { LayerName, Put } from "@ringwall/client";
 import { RINGWALL, relPathProblem, storedPath } from "@ringwall/declared";
 import {
+  authoredRules,
   type DocumentResult,
   documentCostFinding,
+  expiresProblem,
   LIMITS,
   pathOf,
   readDocument,
@@ -116,6 +118,10 @@ function readFileInto(input: InputFile, options: SourceOptions, collected: Colle
     const path = pathOf(found.document);
     const lines = found.located?.lines ?? new Map<string, number>();
     const origin = { file, lineOffset: document.lineOffset, lines };
+    for (const { path: at, message } of invalidDeadlines(found.document)) {
+      const line = document.lineOffset + (lines.get(at) ?? 1);
+      collected.findings.push({ file, line, path: at, rule: "expires", message, warning: false });
+    }
     const problem = relPathProblem(path);
     if (problem !== undefined) {
       const line = document.lineOffset + (lines.get("name") ?? 1);
@@ -156,4 +162,13 @@ function addUnlessDuplicate(
   }
   puts.set(key, put);
   origins.set(key, origin);
+}
+
+/** Admission refuses these too, but has no clock with which to turn a duration into the time to write. */
+function invalidDeadlines(document: NonNullable<DocumentResult["document"]>) {
+  if (document.kind !== "Ruleset") return [];
+  return authoredRules(document.spec).flatMap(({ rule: { expires }, list, position }) => {
+    const message = expires === undefined ? undefined : expiresProblem(expires, Date.now());
+    return message === undefined ? [] : { path: `${list}[${position}].expires`, message };
+  });
 }

@@ -2,7 +2,9 @@ import {
   type ConnectionChange,
   type ConnectionChanges,
   type ConnectionEffect,
+  changeParts,
   changeText,
+  deadlineParts,
   effectSections,
   type FlowImpact,
   guestCaveatLines,
@@ -10,7 +12,6 @@ import {
   type OutboundChange,
   OWN_HOST_TEXT,
   observedTraffic,
-  onceEnforcedParts,
   openText,
   outboundParts,
   outboundText,
@@ -67,8 +68,8 @@ function sortByTraffic(closes: readonly ConnectionChange[], effect: FlowImpact |
 }
 
 /** Formats a change's effect on connections as Markdown sections. */
-export function connectionParts(
-  {
+export function connectionParts(whole: ConnectionEffect, effect?: FlowImpact): MarkdownPart[] {
+  const {
     opens,
     closes,
     outbound = NO_CHANGES,
@@ -80,9 +81,7 @@ export function connectionParts(
     guests,
     guestCaveats,
     onceEnforced,
-  }: ConnectionEffect,
-  effect?: FlowImpact,
-): MarkdownPart[] {
+  } = whole;
   const part = (title: string, changes: readonly ConnectionChange[], seen?: FlowImpact) => {
     const lines = sortByTraffic(changes, seen).map(({ change, text }) =>
       `${changeText(change, names)}  ${text}`.trimEnd(),
@@ -99,10 +98,15 @@ export function connectionParts(
     ...part(`Closes ${closes.length}`, closes, effect),
     ...outboundParts("Opens", outbound.opens, names),
     ...outboundParts("Closes", outbound.closes, names),
-    ...onceEnforcedParts(onceEnforced, names).map((each) => ({
+    ...changeParts(onceEnforced, names).map((each) => ({
       ...each,
       title: `Once all workloads are enforced, ${each.title}`,
     })),
+    ...deadlineParts(whole).map(({ title, lines }) =>
+      lines.length === 0
+        ? { title: "Deadlines", lines: [title] }
+        : { title: title.charAt(0).toUpperCase() + title.slice(1), lines },
+    ),
     ...(ofGuests.length === 0 ? [] : [{ title: "Guests", lines: ofGuests }]),
     ...(open.length === 0
       ? []
@@ -115,10 +119,15 @@ export function connectionParts(
 
 /** Converts a change's effect on connections to JSON, with every id and address. */
 export function connectionsJson(effect: ConnectionEffect) {
-  const { moves, names, alwaysAccept, alwaysSend, guests, onceEnforced } = effect;
+  const { moves, names, alwaysAccept, alwaysSend, guests, onceEnforced, deadlines, later } = effect;
   return {
     ...changesJson(effect, names),
     ...(onceEnforced && { onceEnforced: changesJson(onceEnforced, names) }),
+    ...(deadlines && { deadlines }),
+    ...(later && {
+      later: later.map((each) => ({ from: each.from ?? null, ...changesJson(each, names) })),
+    }),
+    ...(effect.isLaterUnknown && { isLaterUnknown: true }),
     moves,
     ...(effect.routeWarnings.length > 0 && { routeWarnings: effect.routeWarnings }),
     ...(alwaysAccept === undefined ? {} : { alwaysAccept }),

@@ -1,6 +1,7 @@
 /** The text output of `ringwall explain`. */
 import {
   type ConnectionVerdict,
+  deadlinePhrase,
   type MatchedRule,
   throughText,
   type VerdictEnd,
@@ -97,12 +98,13 @@ function endLines(
 
 function ruleLines(
   paint: Paint,
-  { title, action, tier, peers, entries, covers, note }: MatchedRule,
+  { title, action, tier, peers, entries, covers, note, expires }: MatchedRule,
 ): string[] {
   const name = `${markOf(paint, action)} ${paint.bold(title)}`;
   const match = `${peers} by ${entries}`;
   return [
     ...(tier === "" ? [`${name}: ${match}`] : [`${name} (${tier} ${action})`, `  ${match}`]),
+    ...(expires === undefined ? [] : [`  ${paint.yellow(deadlinePhrase({ expires }))}`]),
     ...(covers === undefined ? [] : [`  ${paint.dim(`covers ${covers.join(", ")}`)}`]),
     ...(note === "" ? [] : [`  ${paint.yellow(note)}`]),
   ];

@@ -1,5 +1,11 @@
-import { isClosingRule, throughText } from "@ringwall/client";
-import { actionName, provenance, rulesInOrder, tierName } from "@ringwall/rendered";
+import {
+  isClosingRule,
+  type RuleDeadline,
+  renderedDeadline,
+  throughText,
+  withDeadline,
+} from "@ringwall/client";
+import { actionName, authoredIdOf, provenance, rulesInOrder, tierName } from "@ringwall/rendered";
 import { formatProtocolPorts, RuleDirection, type WorkloadPolicy } from "@ringwall/wire";
 import type { Out } from "./out.ts";
 import type { Paint } from "./paint.ts";
@@ -8,7 +14,7 @@ const NARROW_COLUMNS = 84;
 const LONG_NAME = 20;
 
 /** A rendered rule as `get policy` shows it. */
-export interface RuleRow {
+export interface RuleRow extends RuleDeadline {
   readonly id: string;
   readonly tier: string;
   readonly order: number;
@@ -24,7 +30,11 @@ export interface RuleRow {
 export type EvaluationOrder = Readonly<Record<"inbound" | "outbound", readonly RuleRow[]>>;
 
 /** Merges a policy's two rule lists into evaluation order. */
-export function evaluationOrder(policy: WorkloadPolicy): EvaluationOrder {
+export function evaluationOrder(
+  policy: WorkloadPolicy,
+  authored?: ReadonlyMap<string, RuleDeadline>,
+): EvaluationOrder {
+  const nowMs = Date.now();
   const rowsOf = (direction: RuleDirection) =>
     rulesInOrder(policy, direction).map((rule) => ({
       id: rule.id,
@@ -35,6 +45,11 @@ export function evaluationOrder(policy: WorkloadPolicy): EvaluationOrder {
       peers: rule.peerCidrs,
       ...(rule.domains && { domains: rule.domains }),
       ...(rule.interfaces && { interfaces: rule.interfaces }),
+      ...renderedDeadline(
+        rule,
+        nowMs,
+        rule.peerCidrs.length === 0 ? authored?.get(authoredIdOf(rule.id)) : {},
+      ),
     }));
   return { inbound: rowsOf(RuleDirection.INBOUND), outbound: rowsOf(RuleDirection.OUTBOUND) };
 }
@@ -76,7 +91,7 @@ export function orderedRuleLines(
         { title: "RULE", cell: nameOf, flexible: true },
         {
           title: "TRAFFIC",
-          cell: ({ traffic, interfaces }) => traffic.join(" ") + throughText(interfaces),
+          cell: (rule) => withDeadline(rule.traffic.join(" ") + throughText(rule.interfaces), rule),
           flexible: true,
           whole: true,
         },

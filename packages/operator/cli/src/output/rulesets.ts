@@ -1,4 +1,4 @@
-import { authoredRuleName } from "@ringwall/client";
+import { authoredRuleName, ruleDeadline, withDeadline } from "@ringwall/client";
 import { formatSelector } from "@ringwall/labels";
 import {
   authoredRules,
@@ -69,7 +69,8 @@ function rulesText({ spec, list }: Row): string {
     .map((authored) => {
       const { action = "allow", enabled } = authored.rule;
       const verb = spec.tier === undefined ? "" : `${action === "deny" ? "DENY" : action} `;
-      return `${verb}${authoredRuleName(authored)}${enabled === false ? " (disabled)" : ""}`;
+      const name = `${verb}${authoredRuleName(authored)}${enabled === false ? " (disabled)" : ""}`;
+      return withDeadline(name, ruleDeadline(authored.rule));
     });
   const empty = spec.tier === undefined ? "allows nothing" : "no rules";
   return `${list === "rules" ? "in" : "out"}: ${rules.join(", ") || empty}`;

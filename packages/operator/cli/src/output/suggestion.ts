@@ -40,6 +40,7 @@ type LeftOut = OmittedFlow | ContainerFlow;
 const HEADINGS: Readonly<Record<LeftOut["reason"], string>> = {
   "container-address": `left out: ${POOL_REASON}`,
   denied: "left out: a deny rule decides these flows (`ringwall explain` names it)",
+  temporary: "left out: a rule with a deadline allowed these flows",
   "ephemeral-port": "left out: temporary ports (for passive FTP or RPC, allow the port range)",
   "other-protocol": "left out: the host reported an invalid IP protocol number",
   "no-labels": "left out: the workload has no labels to select it by",

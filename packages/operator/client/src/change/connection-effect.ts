@@ -1,6 +1,8 @@
 import {
+  type ChangeTimeline,
   type ConnectionChanges,
   changesOnceEnforced,
+  changeTimeline,
   connectionChanges,
   FleetModel,
   FleetTooLargeError,
@@ -38,7 +40,7 @@ import type { BeforeAfter } from "./before-after.ts";
 export type FleetNames = SetNames & { readonly pools?: ContainerPools };
 
 /** The connections that a change to the live tree opens, closes or reroutes. */
-export interface ConnectionEffect extends ConnectionChanges, RouteEffect {
+export interface ConnectionEffect extends ChangeTimeline, RouteEffect {
   /** What else opens and closes once the unenforced workloads are enforced; absent if nothing does. */
   readonly onceEnforced?: ConnectionChanges;
   /** Describes sets of workloads for display, using their labels after the change. */
@@ -148,7 +150,9 @@ function effectOf(
   return withSizeLimitError(() => {
     // The absolute lists are the same on both sides, and are listed apart.
     const fallbacks = model && onlyFallbacks(model.exemptions);
-    const changes = connectionChanges(before, after, owners, weakened, fallbacks);
+    const compare = (...sides: readonly [Configuration, Configuration]) =>
+      connectionChanges(...sides, owners, weakened, fallbacks);
+    const changes = changeTimeline([before, after], compare);
     const onceEnforced = changesOnceEnforced(changes, before, after, owners, weakened, fallbacks);
     return {
       ...changes,

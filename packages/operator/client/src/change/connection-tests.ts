@@ -1,4 +1,10 @@
-import { type FleetModel, surelyPassesTests, testFindings } from "@ringwall/analysis";
+import {
+  type FleetModel,
+  lintTestFindings,
+  surelyPassesTests,
+  testDeadlineFindings,
+  testFindings,
+} from "@ringwall/analysis";
 import { type FindingLine, OperatorError } from "@ringwall/basics";
 import {
   clusterHoldReason,
@@ -25,7 +31,7 @@ export function countTests({ configuration }: ParsedTree): number {
   return (configuration.connectionTests ?? []).reduce((sum, { tests }) => sum + tests.length, 0);
 }
 
-/** Runs a tree's connection tests against the current workloads, ignoring always-accept ports. */
+/** Runs a tree's connection tests for `lint`: by the rules alone, and with warnings for what deadlines do to them. */
 export async function runTests(
   operator: Operator,
   { documents, locate }: TestedTree,
@@ -33,7 +39,13 @@ export async function runTests(
   if (countTests(documents) === 0) return [];
   const { workloads } = await listWorkloads(operator);
   const tree = await withLivePolicies(operator, documents);
-  return locate(withSizeLimitError(() => testFindings(tree, workloads.map(workloadSpec))));
+  const specs = workloads.map(workloadSpec);
+  return locate(
+    withSizeLimitError(() => [
+      ...lintTestFindings(tree, specs),
+      ...testDeadlineFindings(tree, specs),
+    ]),
+  );
 }
 
 /** The outcome of tests that take always-accept ports into account. */
@@ -41,6 +53,8 @@ export interface HostTestResult {
   readonly failed: readonly FindingLine[];
   /** Failures that only agents' reports cause, as the warnings that a commit would get. */
   readonly warnings: readonly FindingLine[];
+  /** Warnings about the tests that pass only until a deadline. */
+  readonly expiring: readonly FindingLine[];
   /** Ids of workloads whose always-accept ports are unknown. */
   readonly unknown: readonly string[];
 }
@@ -50,7 +64,7 @@ export async function runHostTests(
   operator: Operator,
   { documents, locate }: TestedTree,
 ): Promise<HostTestResult> {
-  if (countTests(documents) === 0) return { failed: [], warnings: [], unknown: [] };
+  if (countTests(documents) === 0) return { failed: [], warnings: [], expiring: [], unknown: [] };
   const { workloads } = await listWorkloads(operator);
   const model = await readFleetModel(operator, workloads);
   const tree = await withLivePolicies(operator, documents);
@@ -61,6 +75,7 @@ export async function runHostTests(
   return {
     failed: locate(withSizeLimitError(() => testFindings(tree, model.workloads, undefined, model))),
     warnings: locate(modelWarnings(tree, model)),
+    expiring: locate(withSizeLimitError(() => testDeadlineFindings(tree, model.workloads, model))),
     unknown: model.unknown,
   };
 }
@@ -111,7 +126,8 @@ export function testChange(
   const byRules = withSizeLimitError(() =>
     surelyPassesTests(tree.configuration, workloads) ? [] : testFindings(tree, workloads, before),
   );
-  return locate([...byRules, ...modelWarnings(tree, model)]);
+  const expiring = withSizeLimitError(() => testDeadlineFindings(tree, workloads));
+  return locate([...byRules, ...expiring, ...modelWarnings(tree, model)]);
 }
 
 /** Error hint for a change that breaks connection tests or may deny observed flows. */

@@ -1,4 +1,4 @@
-import { FleetModel, liveTestFindings } from "@ringwall/analysis";
+import { FleetModel, liveTestFindings, testDeadlineFindings } from "@ringwall/analysis";
 import { type FindingLine, OperatorError } from "@ringwall/basics";
 import { clusterHoldReason } from "@ringwall/policy";
 import { listWorkloads } from "../fleet/registry.ts";
@@ -11,6 +11,8 @@ import { countTests, type TestedTree } from "./connection-tests.ts";
 /** The outcome of tests in which only an enforced rule proves a denial. */
 export interface LiveTestResult {
   readonly failed: readonly FindingLine[];
+  /** Warnings about the tests that pass only until a deadline. */
+  readonly expiring: readonly FindingLine[];
   /** Ids of workloads whose always-accept ports are unknown. */
   readonly unknown: readonly string[];
   /** Ids of the workloads on which a denial depends, and that are not known to enforce it. */
@@ -22,7 +24,7 @@ export async function runLiveTests(
   operator: Operator,
   { documents, locate }: TestedTree,
 ): Promise<LiveTestResult> {
-  if (countTests(documents) === 0) return { failed: [], unknown: [], unenforced: [] };
+  if (countTests(documents) === 0) return { failed: [], expiring: [], unknown: [], unenforced: [] };
   const [{ workloads }, statuses, tree] = await Promise.all([
     listWorkloads(operator),
     listStatus(operator),
@@ -33,5 +35,13 @@ export async function runLiveTests(
     throw new OperatorError("refused", `the tests cannot be decided, because ${reason}`);
   const model = new FleetModel(workloads, statuses);
   const { findings, unenforced } = withSizeLimitError(() => liveTestFindings(tree, model));
-  return { failed: locate(findings), unknown: model.unknown, unenforced };
+  const expiring = withSizeLimitError(() =>
+    testDeadlineFindings(tree, model.workloads, model, true),
+  );
+  return {
+    failed: locate(findings),
+    expiring: locate(expiring),
+    unknown: model.unknown,
+    unenforced,
+  };
 }

@@ -1,9 +1,4 @@
-import {
-  type AskedConnection,
-  type ConnectionQuery,
-  connectionVerdict,
-  ExplainError,
-} from "@ringwall/analysis";
+import { type AskedConnection, type ConnectionQuery, ExplainError } from "@ringwall/analysis";
 import { OperatorError } from "@ringwall/basics";
 import { type Configuration, formatTargets, type PortRange } from "@ringwall/policy";
 import { Protocol, protocolHasPorts } from "@ringwall/wire";
@@ -13,7 +8,12 @@ import { type OpenPorts, openPorts } from "./open-ports.ts";
 import { rangesOfEntries } from "./port-classes.ts";
 import { connectionsOf, type KnownFleet, type Question } from "./question-connections.ts";
 import { parseDestination, parseSource, SERVICE_PREFIX } from "./question-ends.ts";
-import { type GroupVerdict, groupVerdicts, type VerdictGroup } from "./verdict-groups.ts";
+import {
+  type GroupVerdict,
+  groupVerdicts,
+  timedVerdict,
+  type VerdictGroup,
+} from "./verdict-groups.ts";
 
 /** A question as typed. `target` may be empty, or a Service's name, and `to` may end with it after a colon. */
 export interface QuestionText {
@@ -82,7 +82,7 @@ export function explainQuestion(known: KnownFleet, text: QuestionText): Explanat
   const question = parseQuestion(fleet, text);
   const { from, to, target } = question;
   const listed = connectionsOf(known, question);
-  const explain = (query: ConnectionQuery) => connectionVerdict(fleet.configuration, model, query);
+  const explain = (query: ConnectionQuery) => timedVerdict(fleet.configuration, model, query);
   const evaluated = listed.connections.map((each) => {
     if ("problem" in each) return each;
     try {

@@ -10,7 +10,13 @@ export { type Explanation, explainQuestion } from "./explain-question.ts";
 export { type LastCommit, readLastCommit } from "./last-commit.ts";
 export type { OpenPorts } from "./open-ports.ts";
 export { type OverallVerdict, readAnswer, type WholeAnswer } from "./read-answer.ts";
-export { authoredRuleName, isClosingRule, ruleNames, withRuleNames } from "./rule-names.ts";
+export {
+  authoredRuleName,
+  isClosingRule,
+  ruleDeadlines,
+  ruleNames,
+  withRuleNames,
+} from "./rule-names.ts";
 export { readRulesetSource, ruleText } from "./ruleset-source.ts";
 export {
   exampleText,

@@ -1,3 +1,4 @@
+import { type RuleDeadline, ruleDeadline } from "@ringwall/analysis";
 import {
   type AuthoredRule,
   authoredIdOf,
@@ -6,6 +7,7 @@ import {
   CLOSED_IN,
   CLOSED_OUT,
   type Configuration,
+  expiringRules,
 } from "@ringwall/policy";
 import { memoize } from "@ringwall/wire";
 
@@ -29,14 +31,24 @@ function nameRules(configuration: Configuration): ReadonlyMap<string, string> {
   return names;
 }
 
+/** Maps the ids of the rules that expire to their deadlines. */
+export function ruleDeadlines(configuration: Configuration): ReadonlyMap<string, RuleDeadline> {
+  return new Map(
+    expiringRules(configuration).map(({ ruleset, rule, list }) => [
+      authoredRuleId(ruleset.name, rule, list),
+      ruleDeadline(rule),
+    ]),
+  );
+}
+
 /** True for the authored id of the rule by which ordinary rulesets deny what they do not allow. */
 export function isClosingRule(authoredId: string): boolean {
   return authoredId === CLOSED_IN.authoredId || authoredId === CLOSED_OUT.authoredId;
 }
 
-/** A UUID, with the prefix that it has in a quarantine's rule. */
+/** A UUID, with the prefix that it has in the rule of a quarantine or a grant. */
 const RULE_ID =
-  /\b(?:quarantine-\w+:)?[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}\b/gi;
+  /\b(?:quarantine-\w+:|grant:)?[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}\b/gi;
 
 const MODE = /\bENFORCEMENT_MODE_([A-Z]+)\b/g;
 

@@ -1,11 +1,12 @@
 /** The text of rulesets and of single rules. */
+import { withoutEnd } from "@ringwall/analysis";
 import { documentPath, type RuleList, type RulesetSpec, rulesetText } from "@ringwall/policy";
 import type { Operator } from "../operator.ts";
 import { effectiveFile, type LiveTree, readTexts } from "../tree/tree.ts";
 
 /** Returns one rule as a YAML list item. */
 export function ruleText(ruleset: RulesetSpec, list: RuleList, position: number): string {
-  const rules = ruleset[list]?.slice(position, position + 1) ?? [];
+  const rules = ruleset[list]?.slice(position, position + 1).map(withoutEnd) ?? [];
   const text = rulesetText([{ name: "", scope: {}, rules }]);
   return text.slice(text.indexOf("\n  - ") + 1).replace(/^ {2}/gm, "");
 }

@@ -13,7 +13,7 @@ import {
 import { containsCidr } from "@ringwall/policy";
 
 /** A rule that matched a connection. */
-export interface MatchedRule {
+export interface MatchedRule extends Pick<RuleVerdict, "expires"> {
   readonly name: string;
   /** What people call it. It differs from `name` for a policy of the cluster. */
   readonly title: string;
@@ -106,6 +106,7 @@ function matchedRule(rule: RuleVerdict): MatchedRule {
     tier,
     peers: peers.join(", "),
     entries: entries.join(", ") + throughText(rule.interfaces),
+    ...(rule.expires && { expires: rule.expires }),
     ...(!rule.domains && { covers }),
     note: formerHolders === undefined ? "" : formerHoldersText(formerHolders),
   };

@@ -1,11 +1,16 @@
 /** Groups the connections of a question by their verdicts, and says in words how many got each. */
+
 import {
   type ConnectionQuery,
   type ConnectionVerdict,
+  connectionVerdict,
+  type FleetModel,
   hostRoute,
+  laterVerdicts,
   ruleLabel,
 } from "@ringwall/analysis";
 import { count } from "@ringwall/basics";
+import type { Configuration } from "@ringwall/policy";
 import { formatIdList } from "../text/id-list.ts";
 
 /** What happens to one connection. `passes`: no rule allows it, but nothing blocks it. */
@@ -14,13 +19,20 @@ export type Outcome = "allowed" | "passes" | "masqueraded" | "uncertain" | "cut-
 /** `partial`: allowed only for some addresses, interfaces or ICMP types. `unknown`: see `problem`. */
 export type GroupVerdict = Outcome | "partial" | "unknown";
 
+/** A verdict that says when the end of a rule changes it. */
+export interface TimedVerdict extends ConnectionVerdict {
+  /** The deadline, and the verdict from then on. Absent if no deadline changes it. */
+  readonly until?: string;
+  readonly afterwards?: GroupVerdict;
+}
+
 /** A connection with its verdict, or with the reason why it has none. */
 export interface EvaluatedConnection {
   readonly source: string;
   readonly destination: string;
   readonly target: string;
   readonly query?: ConnectionQuery;
-  readonly verdict?: ConnectionVerdict;
+  readonly verdict?: TimedVerdict;
   readonly problem?: string;
 }
 
@@ -33,7 +45,7 @@ export interface VerdictGroup {
   readonly destinations: readonly string[];
   readonly target: string;
   /** The explanation of one of the connections. Absent if there is a `problem`. */
-  readonly example?: ConnectionVerdict & Pick<ConnectionQuery, "from" | "to">;
+  readonly example?: TimedVerdict & Pick<ConnectionQuery, "from" | "to">;
   readonly problem?: string;
 }
 
@@ -67,6 +79,26 @@ function groupVerdictOf(verdict: ConnectionVerdict | undefined): GroupVerdict {
   return by === "rule" && isLimited ? "partial" : outcomeOf(verdict);
 }
 
+/** Explains a connection, and until when its verdict holds. Throws ExplainError. */
+export function timedVerdict(
+  configuration: Configuration,
+  model: FleetModel,
+  query: ConnectionQuery,
+): TimedVerdict {
+  const verdict = connectionVerdict(configuration, model, query);
+  const now = groupVerdictOf(verdict);
+  const withNote = (note: string) => ({ ...verdict, notes: [note, ...verdict.notes] });
+  let first: string | undefined;
+  for (const later of laterVerdicts(configuration, model, query, verdict)) {
+    const [until, afterwards] = [later.from, groupVerdictOf(later.verdict)];
+    first ??= until;
+    if (afterwards === now) continue;
+    const note = `${WORDS[now]} until ${until}, then ${WORDS[afterwards]}`;
+    return { ...withNote(note), until, afterwards };
+  }
+  return first === undefined ? verdict : withNote(`still ${WORDS[now]} after ${first}`);
+}
+
 function keyOf({ target, verdict, problem }: EvaluatedConnection): string {
   if (verdict === undefined) return `${target} ${problem}`;
   const ends = [verdict.outbound, { ...verdict, deniedBy: verdict.inboundDeniedBy }].map((end) => [
@@ -83,6 +115,8 @@ function keyOf({ target, verdict, problem }: EvaluatedConnection): string {
     destination === null,
     addresses.length === 0,
     gapKinds,
+    verdict.until,
+    verdict.afterwards,
   ];
   return JSON.stringify([groupVerdictOf(verdict), target, ends, rest]);
 }
@@ -90,7 +124,7 @@ function keyOf({ target, verdict, problem }: EvaluatedConnection): string {
 /** Groups connections, with the least open verdict first. `explain` is asked for each group's example. */
 export function groupVerdicts(
   connections: readonly EvaluatedConnection[],
-  explain: (query: ConnectionQuery) => ConnectionVerdict,
+  explain: (query: ConnectionQuery) => TimedVerdict,
 ): VerdictGroup[] {
   const keyed = connections.map((each) => ({ ...each, key: keyOf(each) }));
   const pairOf = (each: EvaluatedConnection) =>

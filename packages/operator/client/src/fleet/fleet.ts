@@ -62,9 +62,16 @@ async function readSnapshot(
 }
 
 /** True if a ruleset applies to one of a snapshot's workloads. */
-export function isInScope(ruleset: RulesetSpec, { workload, labels }: EffectiveWorkload): boolean {
-  const isById = WORKLOAD_LABEL in ruleset.scope;
-  return matches(ruleset.scope, isById ? { ...labels, [WORKLOAD_LABEL]: workload.id } : labels);
+export function isInScope({ scope }: RulesetSpec, member: EffectiveWorkload): boolean {
+  return matches(scope, WORKLOAD_LABEL in scope ? labelsForRules(member) : member.labels);
+}
+
+/** Returns the labels of one of a snapshot's workloads, with the one by which a grant selects it. */
+export function labelsForRules({
+  workload,
+  labels,
+}: EffectiveWorkload): EffectiveWorkload["labels"] {
+  return { ...labels, [WORKLOAD_LABEL]: workload.id };
 }
 
 /**

@@ -46,7 +46,8 @@ export function toFlowRows(
     const remote = formatSource(flow.source);
     const [from, to] = direction === "inbound" ? [remote, workload] : [workload, remote];
     const key = flowRowKey(flow);
-    const [allowRule = ""] = flow.rule.split("/");
+    // A flow that is no longer allowed may still name the rule that has ended.
+    const allowRule = flow.verdict === FlowVerdict.NOT_ALLOWED ? "" : authoredIdOf(flow.rule);
     const denyRule = denyRuleOf(flow);
     const { addresses = [], connections = 0, otherHolders = [] } = rows.get(key) ?? {};
     const others = [

@@ -3,6 +3,8 @@ import {
   type ConnectionChange,
   type ConnectionChanges,
   type ConnectionSet,
+  type DeadlineChange,
+  deadlinePhrase,
   guestCaveatLines,
   type OutboundChange,
   type PrefixPart,
@@ -12,9 +14,10 @@ import {
   type RouteShare,
   type SetName,
   type SetNames,
+  TIMELINE_DEADLINES_MAX,
   throughText,
 } from "@ringwall/analysis";
-import { andMore } from "@ringwall/basics";
+import { andMore, count } from "@ringwall/basics";
 import { formatSelector } from "@ringwall/labels";
 import { formatIcmpTargets, type PortRange, uncoveredTraffic } from "@ringwall/policy";
 import { tagsText } from "@ringwall/routes";
@@ -70,11 +73,14 @@ export function effectSections(
       section(verb, title, lines, String),
     ),
   );
-  const later = onceEnforcedParts(onceEnforced, names).map(({ title, lines }) =>
+  const later = changeParts(onceEnforced, names).map(({ title, lines }) =>
     section("warning", `once all workloads are enforced, ${title}`, lines, String),
   );
+  const timed = deadlineParts(effect).map(({ title, lines }) =>
+    section("warning", title, lines, String),
+  );
   const apart = guestCaveats?.newlyDenied ? ", except those of the guests below" : "";
-  const limits = `${outside.length === 0 ? "" : " to a workload"}${later.length === 0 ? "" : " yet"}`;
+  const limits = `${outside.length === 0 ? "" : " to a workload"}${later.length + timed.length === 0 ? "" : " yet"}`;
   return [
     ...(opens.length + closes.length === 0
       ? [sentence("plain", `opens and closes no connection${limits}${apart}`)]
@@ -84,6 +90,7 @@ export function effectSections(
         ]),
     ...outside,
     ...later,
+    ...timed,
     ...guestCaveatLines(guestCaveats).map((line) => sentence("warning", line)),
     ...(guests === undefined ? [] : [sentence("warning", OWN_HOST_TEXT)]),
     ...[
@@ -100,8 +107,41 @@ export function effectSections(
   ];
 }
 
-/** Lists the changes that take effect only once more workloads are enforced. Omits empty lists. */
-export function onceEnforcedParts(
+/** Lists the deadlines that a change sets, moves or removes, and what it opens and closes only later. */
+export function deadlineParts({
+  deadlines = [],
+  later = [],
+  isLaterUnknown,
+  names,
+}: ConnectionEffect): Pick<EffectSection, "title" | "lines">[] {
+  const when = (from?: string) => (from ? `from ${from}` : "once other temporary rules have ended");
+  const unknown = `what opens and closes later is not listed for over ${TIMELINE_DEADLINES_MAX} deadlines`;
+  return [
+    ...later.flatMap((changes) =>
+      changeParts(changes, names).map(({ title, lines }) => ({
+        title: `${when(changes.from)}, ${title}`,
+        lines,
+      })),
+    ),
+    ...(deadlines.length === 0
+      ? []
+      : [
+          {
+            title: `changes ${count(deadlines.length, "deadline")}`,
+            lines: deadlines.map(deadlineLine),
+          },
+        ]),
+    ...(isLaterUnknown ? [{ title: unknown, lines: [] }] : []),
+  ];
+}
+
+function deadlineLine({ rule, was, ...deadline }: DeadlineChange): string {
+  const former = was === undefined ? "new" : `was: ${deadlinePhrase(was) || "permanent"}`;
+  return `${rule}: ${deadlinePhrase(deadline) || "permanent"} (${former})`;
+}
+
+/** Lists what opens and what closes, in both directions. Omits empty lists. */
+export function changeParts(
   changes: ConnectionChanges | undefined,
   names: FleetNames,
 ): Pick<EffectSection, "title" | "lines">[] {
@@ -185,7 +225,11 @@ function shareText({ tags, share, fallback, backendPort, refused }: RouteShare):
 export function outboundText(change: OutboundChange, names: SetNames): string {
   const { callers, ports, exceptDomains } = change;
   const except = exceptDomains ? `, except to ${joinTruncated(exceptDomains)}` : "";
-  return `${nameText(names.ofWorkloads(callers))} → ${destinationsText(change)}  ${portsText(ports)}${except}`;
+  return `${nameText(names.ofWorkloads(callers))} → ${destinationsText(change)}  ${portsText(ports)}${except}${untilText(change)}`;
+}
+
+function untilText({ until }: { readonly until?: string }): string {
+  return until === undefined ? "" : `  ${deadlinePhrase({ expires: until })}`;
 }
 
 /** Every name is listed, because a reviewer has to approve each one. */
@@ -207,10 +251,13 @@ export function changeText(change: ConnectionChange, names: FleetNames): string 
   const to = `${partly ? "some addresses of " : ""}${nameText(names.ofWorkloads(called))}`;
   const from = ({ callers }: ConnectionSet) => callersText(callers, called, names);
   if (kind === "these") {
-    return connections.map((set) => `${from(set)} → ${to}  ${trafficText(set)}`).join("; ");
+    return (
+      connections.map((set) => `${from(set)} → ${to}  ${trafficText(set)}`).join("; ") +
+      untilText(change)
+    );
   }
   const passing = connections.map((set) => `${from(set)} on ${trafficText(set)}`);
-  return `everything → ${to}${passing.length === 0 ? "" : `, except ${joinTruncated(passing, "; ")}`}`;
+  return `everything → ${to}${passing.length === 0 ? "" : `, except ${joinTruncated(passing, "; ")}`}${untilText(change)}`;
 }
 
 function callersText(

@@ -10,11 +10,12 @@ export {
   listCommits,
 } from "./commits.ts";
 export {
+  changeParts,
   changeText,
+  deadlineParts,
   type EffectSection,
   effectSections,
   moveText,
-  onceEnforcedParts,
   openText,
   outboundParts,
   outboundText,

@@ -1,5 +1,6 @@
 import type { MatrixCell } from "@ringwall/analysis";
-import { throughText } from "@ringwall/analysis";
+import { deadlinePhrase, throughText } from "@ringwall/analysis";
+import { count } from "@ringwall/basics";
 import { ALL_PORTS, formatTargets, type PortRange } from "@ringwall/policy";
 import { Protocol } from "@ringwall/wire";
 
@@ -11,9 +12,21 @@ interface Segment extends PortRange {
 /**
  * Formats a cell's ports, such as `icmp; for some: 443/tcp`. First come the ports that are fully
  * open for every allowed pair, then those that are open for only some pairs or addresses. Ports
- * that are limited to interfaces follow, as in `9100/tcp through wg0`.
+ * that are limited to interfaces follow, as in `9100/tcp through wg0`. Last comes the next change
+ * at a deadline, as in `22, 443/tcp until T, then 443/tcp`.
  */
 export function cellPorts(cell: MatrixCell): string {
+  const { later, pairs } = cell;
+  const ports = currentPorts(cell);
+  if (later === undefined) return ports;
+  const until = `${deadlinePhrase({ expires: later.from })}${later.isExact ? "" : " at the latest"}`;
+  if (later.pairs === 0) return `${ports} ${until}`;
+  const others = currentPorts(later);
+  const rest = others === ports ? `for ${later.pairs} of ${count(later.of, "pair")}` : others;
+  return `${pairs === 0 ? "none" : ports} ${until}, then ${rest}`;
+}
+
+function currentPorts(cell: MatrixCell): string {
   if (cell.ports.length === 0) return sharedPorts(cell);
   return [...Map.groupBy(cell.ports, ({ interfaces }) => throughText(interfaces))]
     .sort(([a], [b]) => (a < b ? -1 : 1))

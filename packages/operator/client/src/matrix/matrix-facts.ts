@@ -5,8 +5,10 @@ import {
   guestCaveatLines,
   guestCaveats,
   Reachability,
+  ruleDeadline,
   throughText,
   unknownPortsText,
+  withDeadline,
   workloadPairs,
 } from "@ringwall/analysis";
 import { type Configuration, formatTargets, type RuleSpec } from "@ringwall/policy";
@@ -96,7 +98,10 @@ export function allowingRules(
         name: `${ruleset.name}/${rule.name ?? `rules[${position}]`}`,
         ruleset: ruleset.name,
         peers: rule.peers,
-        ports: formatTargets(passing.ports) + throughText(rule.interfaces),
+        ports: withDeadline(
+          formatTargets(passing.ports) + throughText(rule.interfaces),
+          ruleDeadline(rule),
+        ),
         pairs:
           addresses === undefined
             ? workloadPairs(reach, passing.callers, callers.members, own)

@@ -8,8 +8,9 @@ import {
   nameColumn,
   type Reachability,
   type WorkloadGroup,
+  withLaterCells,
 } from "@ringwall/analysis";
-import type { Configuration, RuleList } from "@ringwall/policy";
+import { type Configuration, isEnded, type RuleList } from "@ringwall/policy";
 import type { FilterableWorkload } from "../filter/filter-terms.ts";
 import { matchesFilter, parseFilter } from "../filter/workload-filter.ts";
 import { groupKeyOf } from "./matrix-grouping.ts";
@@ -90,18 +91,17 @@ export function matrixView(
   const columns = side(query.called);
   const callers = side(query.callers);
   const called = columns.map(({ members }) => members);
-  const cells = connectionMatrix(
-    reach,
-    callers.map(({ members }) => members),
-    called,
-  );
+  const sources = callers.map(({ members }) => members);
   // A source filter selects workloads, so omit the address rows when one is set.
   const addresses = query.callers === "" ? addressSides(configuration, "rules") : [];
   const isOutboundShown = query.called === "" && hasOutboundRules(configuration);
   return {
     rows: [...callers, ...addresses],
     columns,
-    cells: [...cells, ...addresses.map(({ cidrs }) => addressRow(reach, cidrs, called))],
+    cells: withLaterCells(reach, (then) => [
+      ...connectionMatrix(then, sources, called),
+      ...addresses.map(({ cidrs }) => addressRow(then, cidrs, called)),
+    ]),
     ...(isOutboundShown && { outbound: outboundView(reach, configuration, callers) }),
     ...(isOutboundShown && domainView(reach, callers)),
   };
@@ -119,8 +119,11 @@ function outboundView(
   );
   const columns = [outside, ...named];
   const groups = callers.map(({ members }) => members);
-  const byColumn = columns.map(({ cidrs }) => addressColumn(reach, cidrs, groups));
-  return { columns, cells: groups.map((_, row) => byColumn.flatMap((cells) => cells[row] ?? [])) };
+  const cells = withLaterCells(reach, (then) => {
+    const byColumn = columns.map(({ cidrs }) => addressColumn(then, cidrs, groups));
+    return groups.map((_, row) => byColumn.flatMap((column) => column[row] ?? []));
+  });
+  return { columns, cells };
 }
 
 function domainView(
@@ -132,8 +135,10 @@ function domainView(
   const all = [...new Set(namedBy.flat())].sort();
   if (all.length === 0) return {};
   const names = all.slice(0, ADDRESSES_MAX);
-  const byColumn = names.map((name) => nameColumn(reach, name, groups));
-  const cells = groups.map((_, row) => byColumn.flatMap((column) => column[row] ?? []));
+  const cells = withLaterCells(reach, (then) => {
+    const byColumn = names.map((name) => nameColumn(then, name, groups));
+    return groups.map((_, row) => byColumn.flatMap((column) => column[row] ?? []));
+  });
   return { domains: { names, cells, namedBy, omitted: all.length - names.length } };
 }
 
@@ -148,7 +153,8 @@ function addressSide(key: string, cidrs: readonly string[]): MatrixSide {
 
 /** Returns the address groups and literal prefixes that the rules of one direction refer to. */
 function addressSides({ addressGroups, rulesets }: Configuration, list: RuleList): MatrixSide[] {
-  const peers = rulesets.flatMap((ruleset) => (ruleset[list] ?? []).flatMap((rule) => rule.peers));
+  const rules = rulesets.flatMap((ruleset) => ruleset[list] ?? []);
+  const peers = rules.flatMap((rule) => (isEnded(rule) ? [] : rule.peers));
   const named = new Set(peers.flatMap(({ addressGroup }) => addressGroup ?? []));
   const prefixes = new Set(peers.flatMap(({ cidr }) => cidr ?? []));
   return [

@@ -13,6 +13,8 @@ export interface RulesetRow {
   /** The numbers of its rules. Undefined for a direction that it does not list. */
   readonly inbound: number | undefined;
   readonly outbound: number | undefined;
+  /** One text for each rule that expires, such as `sql (until T)`. */
+  readonly deadlines: readonly string[];
 }
 
 /** The first rulesets that match a filter, in the order of their tiers. */

@@ -65,6 +65,8 @@ export interface RuleRow {
   /** The domain patterns among them, if there are any. */
   readonly domains?: readonly string[];
   readonly ports: string;
+  /** `until T` or `ended at T`, if it expires. */
+  readonly deadline?: string;
   /** The first workloads that the rule matches. `moreCallers` counts the rest. */
   readonly callers: readonly string[];
   readonly moreCallers: number;

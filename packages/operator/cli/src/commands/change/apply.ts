@@ -161,7 +161,7 @@ async function apply(
     throw invalidDocumentsError([
       ...unread,
       ...sources.findings,
-      ...further.filter((finding) => !FOLLOW_UP_RULES.has(finding.rule)),
+      ...further.filter(({ rule }) => !FOLLOW_UP_RULES.has(rule) && rule !== "expires"),
     ]);
   }
   refuseClusterEditOptions(options);

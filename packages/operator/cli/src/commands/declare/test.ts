@@ -38,7 +38,7 @@ export function testCommand(context: CommandContext): Command {
         "each failure. A denial holds only if the end that denies is enforced, and its agent is connected, " +
         "filters packets and reports no fault. Exempt ports and open fallback ports count as open, and a test " +
         "must also hold for guests that are not filtered, masqueraded or on a quarantined host." +
-        "\nExits with 1 if a test fails. A test that matches no workload fails.",
+        "\nExits with 1 if a test fails. A test that matches no workload fails. A test that passes only until a deadline gets a warning.",
     )
     .option("--repo <path>", "declared repo to test (default: the live configuration)")
     .option("--gateway <name>", "folder under gateways/ (default: the target's gateway)")
@@ -60,17 +60,17 @@ async function test(session: Session, { repo, ...options }: TestOptions): Promis
           checkAllFiles(await readDeclaredRepo(session, RINGWALL, { ...options, repo }, "all")),
         );
   const isLive = options.rulesOnly !== true && options.estate === undefined;
-  const { failed, unknown, unenforced } = isLive
+  const { failed, expiring, unknown, unenforced } = isLive
     ? await runLiveTests(operator, tree)
     : { ...(await runHostTests(operator, tree)), unenforced: [] };
   const tests = countTests(tree.documents);
-  session.out.result({ tests, failed, alwaysAcceptUnknown: unknown, unenforced }, () => [
-    ...findingLines(failed, session.out.paint),
+  session.out.result({ tests, failed, expiring, alwaysAcceptUnknown: unknown, unenforced }, () => [
+    ...findingLines([...failed, ...expiring], session.out.paint),
     ...(unknown.length === 0 ? [] : [session.out.paint.yellow(unknownPortsText(unknown))]),
     tests === 0
       ? "the configuration has no tests; add a document of kind ConnectionTests"
       : failed.length === 0
-        ? `${count(tests, "test")}: all passed`
+        ? `${count(tests, "test")}: all passed${expiring.length === 0 ? "" : " for now"}`
         : `${count(tests, "test")}, findings: ${failed.length}`,
     ...(unenforced.length === 0
       ? []
@@ -88,13 +88,13 @@ async function liveTree(operator: Operator): Promise<TestedTree> {
     documents: readTree(await readTexts(operator, files)),
     locate: (findings) =>
       findings.map(
-        ({ file = "", line = 0, path, rule, message }): FindingLine => ({
+        ({ file = "", line = 0, path, rule, message, warning }): FindingLine => ({
           file,
           line,
           path,
           rule,
           message,
-          warning: false,
+          warning: warning === true,
         }),
       ),
   };

@@ -157,12 +157,13 @@ function sideJson({ key, kind, groups, cidrs }: MatrixSide) {
   return { key, kind, groups, ...(kind === "addresses" ? { cidrs } : {}) };
 }
 
-function cellJson({ of, pairs, partly, ports }: MatrixCell) {
+function cellJson({ of, pairs, partly, ports, later }: MatrixCell): object {
   return {
     of,
     pairs,
     partly,
     ports: ports.map(rangeJson),
+    ...(later && { later: { from: later.from, isExact: later.isExact, ...cellJson(later) } }),
   };
 }
 
@@ -195,7 +196,7 @@ function formatMatrix(
   const lines = rows.flatMap((row, at) =>
     columns.flatMap((column, place): Line[] => {
       const cell = cells[at]?.[place];
-      if (cell === undefined || cell.pairs === 0) return [];
+      if (cell === undefined || isClosed(cell)) return [];
       return [
         {
           caller: formatGroupName(row, by),
@@ -275,11 +276,11 @@ function outboundLines({ rows, outbound }: MatrixView, by: string): Line[] {
     const cells = outbound?.cells[at] ?? [];
     // The first column holds every outside address, so the others add nothing if it is uniform.
     const [all] = cells;
-    const isUniform = all?.ports.every(({ partly }) => partly === 0) === true;
+    const isUniform = all?.ports.every(({ partly }) => partly === 0) === true && !all.later;
     return cells.slice(0, isUniform ? 1 : undefined).flatMap((cell, place) => {
       const called = outbound?.columns[place]?.key ?? "";
       const line = { caller: formatGroupName(row, by), called, pairs: formatPairCount(cell) };
-      return cell.pairs === 0 ? [] : [{ ...line, ports: cellPorts(cell) }];
+      return isClosed(cell) ? [] : [{ ...line, ports: cellPorts(cell) }];
     });
   });
 }
@@ -289,7 +290,7 @@ function domainLines({ rows, domains }: MatrixView, by: string): Line[] {
   return rows.flatMap((row, at) =>
     (domains?.cells[at] ?? []).flatMap((cell, place) => {
       const called = domains?.names[place] ?? "";
-      if (cell.pairs === 0 || !domains?.namedBy[at]?.includes(called)) return [];
+      if (isClosed(cell) || !domains?.namedBy[at]?.includes(called)) return [];
       return [
         {
           caller: formatGroupName(row, by),
@@ -300,6 +301,11 @@ function domainLines({ rows, domains }: MatrixView, by: string): Line[] {
       ];
     }),
   );
+}
+
+/** True if the rules allow nothing, now or after a deadline. */
+function isClosed({ pairs, later }: MatrixCell): boolean {
+  return pairs === 0 && later === undefined;
 }
 
 function formatGroupName({ key, kind, groups }: MatrixSide, by: string): string {

@@ -9,9 +9,9 @@ export const EXIT_CHECK_FAILED = 1;
 const FAIL_ON_CONDITIONS: Readonly<
   Record<string, (flows: ConnectionEffect, seen?: FlowImpact) => boolean>
 > = {
-  opens: opensAnything,
-  "opens-outside": opensOutside,
-  closes: closesAnything,
+  opens: nowOrLater(opensAnything),
+  "opens-outside": nowOrLater(opensOutside),
+  closes: nowOrLater(closesAnything),
   // Missing flow data counts as a failure: the closed connections may be in use.
   "closes-seen": (flows, seen) => (seen === undefined ? closesAnything(flows) : !isSafe(seen)),
   "would-open": nowOrOnceEnforced(opensAnything),
@@ -36,10 +36,18 @@ export function meetsFailOn(
   return (conditions ?? []).some((what) => FAIL_ON_CONDITIONS[what]?.(flows, seen));
 }
 
+/** A later deadline opens connections, and an earlier one closes them. An effect that is not known counts too. */
+function nowOrLater(
+  test: (changes: ConnectionChanges) => boolean,
+): (flows: ConnectionEffect) => boolean {
+  return (flows) => flows.isLaterUnknown === true || [flows, ...(flows.later ?? [])].some(test);
+}
+
 function nowOrOnceEnforced(
   test: (changes: ConnectionChanges) => boolean,
 ): (flows: ConnectionEffect) => boolean {
-  return (flows) => test(flows) || (flows.onceEnforced !== undefined && test(flows.onceEnforced));
+  return (flows) =>
+    nowOrLater(test)(flows) || (flows.onceEnforced !== undefined && test(flows.onceEnforced));
 }
 
 function opensAnything(changes: ConnectionChanges): boolean {

@@ -234,13 +234,14 @@ function End({ end }: { readonly end: EndAnswer }) {
         {direction === "inbound" ? "Inbound to" : "Outbound from"} <WorkloadLink id={workload} />,
         in <ModeBadge name={mode} /> mode
       </p>
-      {rules.map(({ name, title, action, tier, peers, entries, note }) => (
+      {rules.map(({ name, title, action, tier, peers, entries, note, expires }) => (
         <p key={name}>
           <ActionBadge name={action} />{" "}
           <strong>
             <RuleLink name={name} title={title} />
           </strong>
           {tier === "" ? "" : ` (${tier} tier)`}: {towards} {peers} on {entries}
+          {expires === undefined ? null : <span class="warn"> (until {expires})</span>}
           {note === "" ? null : <span class="warn"> ({note})</span>}
         </p>
       ))}

@@ -47,6 +47,7 @@ export function RuleTable({ rules, direction, mode }: RuleTableProps) {
             <tr key={rule.name}>
               <th scope="row">
                 <RuleLink name={rule.name} />
+                {rule.deadline ? <span class="caption warn document">{rule.deadline}</span> : null}
                 <span class="caption document">{rule.document}</span>
               </th>
               {isOrdered ? (

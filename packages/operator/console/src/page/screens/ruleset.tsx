@@ -49,6 +49,9 @@ function Facts({ answer }: { readonly answer: RulesetAnswer }) {
         In the {tier} tier, with {ruleCounts(answer) || "no rules"}. <LastCommitNote name={name} />
       </p>
       {isEnabled ? null : <p class="note warn">This ruleset is disabled, so it has no effect.</p>}
+      {answer.deadlines.length === 0 ? null : (
+        <p class="note warn">Rules with a deadline: {answer.deadlines.join(", ")}</p>
+      )}
       {quarantined === "" ? null : (
         <p class="note warn">
           This ruleset is part of the quarantine of <WorkloadLink id={quarantined} />. Do not edit

@@ -69,6 +69,9 @@ function RulesetTable({
               <th scope="row" class="document">
                 <RulesetLink name={row.name} />
                 {row.description === "" ? null : <span class="caption">{row.description}</span>}
+                {row.deadlines.length === 0 ? null : (
+                  <span class="caption warn">{row.deadlines.join(", ")}</span>
+                )}
                 <span class="narrow">
                   <span class="caption">{row.scope}</span>
                 </span>

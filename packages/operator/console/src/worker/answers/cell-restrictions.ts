@@ -1,4 +1,4 @@
-import { authoredRuleName, type FleetSnapshot } from "@ringwall/client";
+import { authoredRuleName, type FleetSnapshot, ruleDeadline, withDeadline } from "@ringwall/client";
 import { matches } from "@ringwall/labels";
 import {
   containsCidr,
@@ -60,7 +60,7 @@ export function cellRestrictions(
         name: origin === undefined ? ruleset.name : `${ruleset.name}/${authoredRuleName(origin)}`,
         document: documentOf(tree, ruleset.name),
         peers: origin?.rule.peers.map(peerText).join("; ") ?? "everything else",
-        ports: trafficText(rules),
+        ports: withDeadline(trafficText(rules), origin ? ruleDeadline(origin.rule) : {}),
       };
       found.push({ first, restriction });
     }

@@ -16,6 +16,8 @@ const REASONS: Readonly<Record<Exclude<FlowRule["kind"], "rule">, string>> = {
   "workload-prefix":
     "Only a prefix was recorded, and a rule for it would admit all workloads in it. Write the rule by hand.",
   "other-protocol": "The host reported an invalid IP protocol number, which no rule can name.",
+  temporary:
+    "A rule with a deadline allowed this flow. To make that access permanent, write the rule by hand.",
   "ephemeral-port": "The port was temporary. Allow its port range instead.",
   "not-recorded": NOT_RECORDED,
 };

@@ -1,5 +1,4 @@
 import { OperatorError } from "@ringwall/basics";
-import type { MatrixCell, Reachability } from "@ringwall/client";
 import {
   agentFacts,
   allowingRules,
@@ -11,11 +10,14 @@ import {
   filterWorkloads,
   groupingKeys,
   groupingLabel,
+  labelsForRules,
+  type MatrixCell,
   type MatrixQuery,
   type MatrixSide,
   type MatrixView,
   matrixView,
   OWN_HOST_TEXT,
+  type Reachability,
   serviceOfGroup,
   splitDivider,
   toEveryone,
@@ -116,7 +118,7 @@ export function cellAnswer(
   const endOf = ({ members: inside, cidrs }: MatrixSide): CellEnd => {
     const own = inside.flatMap((at) => all[reach.owners[at] ?? at]?.effective ?? []);
     const held = own.flatMap(({ workload }) => workload.addresses);
-    return { labels: own.map(({ labels }) => labels), addresses: [...cidrs, ...held] };
+    return { labels: own.map(labelsForRules), addresses: [...cidrs, ...held] };
   };
   return {
     ...cellOf(cell),

@@ -1,4 +1,10 @@
-import { isClosingRule, throughText } from "@ringwall/client";
+import {
+  deadlinePhrase,
+  isClosingRule,
+  renderedDeadline,
+  ruleDeadline,
+  throughText,
+} from "@ringwall/client";
 import { ALL_PORTS, formatTargets } from "@ringwall/policy";
 import { actionName, provenance, rulesInOrder, tierName } from "@ringwall/rendered/decide";
 import {
@@ -42,6 +48,8 @@ export function ruleRows(
     }
     const sorted = [...callers].sort();
     const isClosing = isClosingRule(id);
+    const written = found && first.peerCidrs.length === 0 ? ruleDeadline(found.rule) : {};
+    const deadline = deadlinePhrase(renderedDeadline(first, Date.now(), written));
     return {
       name: isClosing ? "Everything else" : (found?.name ?? id),
       tier: tierName(first.tier),
@@ -54,6 +62,7 @@ export function ruleRows(
         first.interfaces && isGuest
           ? "none: interfaces do not apply to guests"
           : trafficText(rules) + throughText(first.interfaces),
+      ...(deadline !== "" && { deadline }),
       callers: sorted.slice(0, CALLERS_SHOWN),
       moreCallers: Math.max(0, sorted.length - CALLERS_SHOWN),
       prefixes,

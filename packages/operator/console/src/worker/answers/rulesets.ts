@@ -11,12 +11,15 @@ import {
   parseFilter,
   readLastCommit,
   readRulesetSource,
+  ruleDeadline,
   ruleText,
+  withDeadline,
 } from "@ringwall/client";
 import { formatSelector, matches } from "@ringwall/labels";
 import {
   authoredRules,
   DEFAULT_PRIORITY,
+  expiringRulesOf,
   findQuarantines,
   type RulesetSpec,
 } from "@ringwall/policy";
@@ -88,6 +91,9 @@ function rowOf({ workloads }: FleetSnapshot, ruleset: RulesetSpec): RulesetRow {
     workloads: workloads.filter((each) => isInScope(ruleset, each)).length,
     inbound: rules?.length,
     outbound: outbound?.length,
+    deadlines: expiringRulesOf(ruleset).map((each) =>
+      withDeadline(authoredRuleName(each), ruleDeadline(each.rule)),
+    ),
   };
 }
 

@@ -1,4 +1,4 @@
-import { authoredRuleName } from "@ringwall/client";
+import { authoredRuleName, ruleDeadline, withDeadline } from "@ringwall/client";
 import { formatSelector } from "@ringwall/labels";
 import {
   type AddressGroupSpec,
@@ -72,7 +72,9 @@ export const RULESETS: Listing<RulesetSpec> = {
     {
       title: "RULES",
       cell: (spec) =>
-        (spec.rules ?? []).map((rule) => rule.name ?? rule.id ?? "unnamed").join(", "),
+        (spec.rules ?? [])
+          .map((rule) => withDeadline(rule.name ?? rule.id ?? "unnamed", ruleDeadline(rule)))
+          .join(", "),
       flexible: true,
     },
   ],

@@ -1,6 +1,14 @@
 import { toJson } from "@bufbuild/protobuf";
-import { modeName, readConfiguration, readPolicy, ruleNames, shortHex } from "@ringwall/client";
 import {
+  modeName,
+  readConfiguration,
+  readPolicy,
+  ruleDeadlines,
+  ruleNames,
+  shortHex,
+} from "@ringwall/client";
+import {
+  authoredIdOf,
   bodyRules,
   hasOrderedRules,
   NODE_ROUTE_PREFIX,
@@ -46,7 +54,13 @@ async function getPolicy(session: Session, id: string, options: PolicyOptions): 
   const node = answer.node && { id: answer.node, version: answer.nodeVersion };
   const missingRoutes = policy.outboundRoutes.flatMap((route) => namedNodeRoute(route) ?? []);
   const rules = bodyRules(policy);
-  const order = hasOrderedRules(policy) ? evaluationOrder(policy) : undefined;
+  // JSON has no names, but only the documents tell that a rule without peers has ended.
+  const needsDocuments = !out.json || rules.some(({ peerCidrs }) => peerCidrs.length === 0);
+  const live = needsDocuments ? await readConfiguration(operator) : undefined;
+  const deadlines = live && ruleDeadlines(live.configuration);
+  const hasEnded = rules.some(({ id: ruleId }) => deadlines?.get(authoredIdOf(ruleId))?.hasEnded);
+  const order =
+    hasOrderedRules(policy) || hasEnded ? evaluationOrder(policy, deadlines) : undefined;
   const openNamespaces = [...readNewPodDecision(policy).openNamespaces];
   const document = {
     workload: id,
@@ -59,9 +73,7 @@ async function getPolicy(session: Session, id: string, options: PolicyOptions): 
     ...(openNamespaces.length > 0 && { openNamespaces }),
     ...(node && { routesFromNode: node }),
   };
-  const names = out.json
-    ? new Map<string, string>()
-    : ruleNames((await readConfiguration(operator)).configuration);
+  const names = live ? ruleNames(live.configuration) : new Map<string, string>();
   out.result(document, () => {
     const { paint } = out;
     const lines = [

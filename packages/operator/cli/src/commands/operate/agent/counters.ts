@@ -1,9 +1,21 @@
 import { MODE_COMMENTS, OUTBOUND_MODE_COMMENTS, type WouldDropReading } from "@ringwall/agent";
 import { OperatorError } from "@ringwall/basics";
-import { count, enumName, readConfiguration, ruleNames, withRuleNames } from "@ringwall/client";
+import {
+  count,
+  enumName,
+  type RuleDeadline,
+  readConfiguration,
+  renderedDeadline,
+  ruleDeadlines,
+  ruleNames,
+  withDeadline,
+  withRuleNames,
+} from "@ringwall/client";
 import { localBackend } from "@ringwall/host-setup";
+import type { Configuration } from "@ringwall/policy";
 import {
   actionName,
+  authoredIdOf,
   type BodyRule,
   directionName,
   hasOrderedRules,
@@ -34,7 +46,7 @@ const PACKETS = {
   align: "right" as const,
 };
 
-interface RuleRow {
+interface RuleRow extends RuleDeadline {
   readonly rule: string;
   readonly allows: string;
   readonly effect?: string;
@@ -67,12 +79,20 @@ async function counters(session: Session, options: LocalOptions): Promise<void> 
       hint: "run `ringwall agent status` to see which policy is in force",
     });
   }
-  const names = await fetchRuleNames(session);
+  const configuration = await fetchConfiguration(session);
+  const names = configuration ? ruleNames(configuration) : new Map<string, string>();
+  const deadlines = configuration && ruleDeadlines(configuration);
+  const nowMs = Date.now();
   const isOrdered = hasOrderedRules(policy);
   const rules = [RuleDirection.INBOUND, RuleDirection.OUTBOUND]
     .flatMap((direction) => rulesInOrder(policy, direction))
-    .map((each) => ({
+    .map((each) => {
+      const authored = each.peerCidrs.length === 0 ? deadlines?.get(authoredIdOf(each.id)) : {};
+      return { each, deadline: renderedDeadline(each, nowMs, authored) };
+    })
+    .map(({ each, deadline }) => ({
       id: each.id,
+      ...deadline,
       rule: withRuleNames(each.id, names).replace(
         new RegExp(`/${protocolName(each.protocol)}$`),
         "",
@@ -91,8 +111,8 @@ async function counters(session: Session, options: LocalOptions): Promise<void> 
   const document = { rules, others, notAllowed: wouldDrops, unlistedPackets, outbound };
   const rule = { title: "RULE", cell: (row: RuleRow) => row.rule };
   const effect = isOrdered
-    ? { title: "EFFECT", cell: (row: RuleRow) => row.effect ?? "" }
-    : { title: "ALLOWS", cell: (row: RuleRow) => row.allows };
+    ? { title: "EFFECT", cell: (row: RuleRow) => withDeadline(row.effect ?? "", row) }
+    : { title: "ALLOWS", cell: (row: RuleRow) => withDeadline(row.allows, row) };
   const flowTable = (peer: string, target: string, flows: readonly WouldDropReading[]) => {
     const address = { title: peer, cell: ({ source }: WouldDropReading) => source };
     const columns = [address, { title: target, cell: targetText }, PACKETS];
@@ -167,19 +187,19 @@ function outboundSummaryLines(listed: readonly WouldDropReading[], unlisted: big
 }
 
 /**
- * Fetches rule names from the control plane, because hosts store only rule ids. Returns an empty
- * map if the control plane is unreachable or denies the request.
+ * Fetches the documents from the control plane, because hosts store only rule ids. Returns undefined
+ * if the control plane is unreachable or denies the request.
  */
-async function fetchRuleNames({
+async function fetchConfiguration({
   globals,
   interrupted,
-}: Session): Promise<ReadonlyMap<string, string>> {
+}: Session): Promise<Configuration | undefined> {
   const signal = AbortSignal.any([interrupted, AbortSignal.timeout(RULE_NAMES_TIMEOUT_MS)]);
   try {
     await using operator = await connectOperator({ ...globals, retry: false }, SILENT, signal);
-    return ruleNames((await readConfiguration(operator)).configuration);
+    return (await readConfiguration(operator)).configuration;
   } catch (error) {
-    if (error instanceof OperatorError) return new Map();
+    if (error instanceof OperatorError) return undefined;
     throw error;
   }
 }

@@ -1,6 +1,12 @@
 import { ANY_WORKLOAD, FileStore, type PolicyRecord, readDrainState } from "@ringwall/agent";
 import { OperatorError } from "@ringwall/basics";
-import { count, modeName } from "@ringwall/client";
+import {
+  count,
+  deadlinePhrase,
+  modeName,
+  type RuleDeadline,
+  renderedDeadline,
+} from "@ringwall/client";
 import { isOnlyInFile, localBackend, patternsIn, readNamesView } from "@ringwall/host-setup";
 import { NOT_ENFORCING_FIX, NOT_ENFORCING_REASONS } from "@ringwall/problems";
 import { bodyRules, hasOrderedRules, ownRoutes, rulesInOrder } from "@ringwall/rendered";
@@ -95,6 +101,10 @@ async function readNameProblem(
 function describe({ epoch, digest, policy }: PolicyRecord) {
   const rules = bodyRules(policy);
   const { interfaces, domains } = patternsIn(policy);
+  const deadlines = rules
+    .filter(({ expiresUnixS }) => expiresUnixS !== undefined)
+    .sort((a, b) => (a.expiresUnixS ?? 0) - (b.expiresUnixS ?? 0))
+    .map((rule) => ({ id: rule.id, ...renderedDeadline(rule, Date.now()) }));
   return {
     epoch,
     version: policy.version,
@@ -107,6 +117,7 @@ function describe({ epoch, digest, policy }: PolicyRecord) {
       inbound: countActions(policy, RuleDirection.INBOUND),
       outbound: countActions(policy, RuleDirection.OUTBOUND),
     }),
+    ...(deadlines.length > 0 && { deadlines }),
     ...(interfaces.length > 0 && { interfaces }),
     ...(domains.length > 0 && { domains }),
   };
@@ -120,6 +131,19 @@ function countActions(policy: WorkloadPolicy, direction: RuleDirection) {
     deny: having(RuleAction.DENY),
     pass: having(RuleAction.PASS),
   };
+}
+
+/** Counts the rules that have ended and those that will. `deadlines` is in ascending order. */
+function deadlinesText(deadlines: readonly RuleDeadline[]): string {
+  return Array.from(
+    Map.groupBy(deadlines, ({ hasEnded }) => hasEnded),
+    ([hasEnded, some]) => {
+      const shown = (hasEnded ? some.at(-1) : some[0]) ?? {};
+      const isShared = some.every(({ expires }) => expires === shown.expires);
+      const which = isShared ? "" : `, the ${hasEnded ? "last" : "first"}`;
+      return `${count(some.length, "rule")}${which} ${deadlinePhrase(shown)}`;
+    },
+  ).join("; ");
 }
 
 function statusLines(
@@ -156,6 +180,7 @@ function statusLines(
         `${direction.padEnd(10)}${counts.allow} allow, ${counts.deny} deny, ${counts.pass} pass`,
       ];
     }),
+    ...optional("deadlines", stored?.deadlines && deadlinesText(stored.deadlines)),
     ...optional("through", stored?.interfaces?.join(", ")),
     ...optional("domains", stored?.domains?.join(", ")),
     inForce === ""

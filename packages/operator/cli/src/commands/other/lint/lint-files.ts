@@ -1,6 +1,6 @@
 import { type FindingLine, OperatorError } from "@ringwall/basics";
 import { formatFindingCounts } from "@ringwall/changes";
-import { count } from "@ringwall/client";
+import { count, endedRuleFindings } from "@ringwall/client";
 import { admitTree, PolicyTree } from "@ringwall/policy";
 import { locateInRepo } from "../../../input/file-location.ts";
 import { filesOf, type InputFile } from "../../../input/find-files.ts";
@@ -32,7 +32,13 @@ export async function lintFiles(session: Session, paths: readonly string[]): Pro
   const tree = new PolicyTree();
   for (const { layer, path, bytes } of sources.puts)
     tree.put(layer, path, Buffer.from(bytes).toString());
-  const admitted = admitTree(tree.effective()).map(
+  const parsed = tree.effective();
+  // `readSources` has reported invalid deadlines.
+  const invalid = admitTree(parsed).filter(({ rule }) => rule !== "expires");
+  const ended = sources.findings.some(({ rule }) => rule === "expires")
+    ? []
+    : endedRuleFindings(parsed, Date.now());
+  const admitted = [...invalid, ...ended].map(
     ({ file = "", line, path, rule, message, warning }) => {
       const origin = sources.origins.get(file);
       const isOutside = OUTSIDE_REFERENCES.has(rule);

@@ -37,6 +37,8 @@ interface TargetResult {
   readonly findings: readonly FindingLine[];
   /** True if a test holds only because an agent's exempt ports are left out. */
   readonly isByRulesAlone: boolean;
+  /** The number of assertions that fail only because a rule has ended. */
+  readonly lapsed: number;
 }
 
 /** `ringwall lint repo`. */
@@ -73,14 +75,19 @@ export async function lintRepo(
   const tests = results.reduce((sum, result) => sum + result.tests, 0);
   const isOpen = estate === undefined && tests > 0;
   const caveat = results.some(({ isByRulesAlone }) => isByRulesAlone) ? " by the rules alone" : "";
+  const lapsed = results.reduce((sum, result) => sum + result.lapsed, 0);
+  const outcome =
+    lapsed === 0
+      ? `all passed${caveat}`
+      : `${count(lapsed, "assertion")} failed, only because rules have ended`;
   session.out.result({ tests, ran: !isOpen, findings, environments }, () => [
     ...results.map(
       ({ environment, documents }) =>
-        `${results.length > 1 ? `${environment}: ` : ""}${count(documents, "document")}: no problems found`,
+        `${results.length > 1 ? `${environment}: ` : ""}${count(documents, "document")}: no ${findings.some(({ rule }) => rule === "rule-ended") ? "errors" : "problems"} found`,
     ),
     isOpen
       ? `${count(tests, "connection test")} did not run: pass the workloads with --estate`
-      : `${count(tests, "connection test")}: all passed${caveat}`,
+      : `${count(tests, "connection test")}: ${outcome}`,
   ]);
 }
 
@@ -129,10 +136,10 @@ async function lintTarget(
   // Without a snapshot, every file counts as new.
   checkNewFiles(repo, snapshot === undefined ? NO_FILES : await readStoredFiles(snapshot));
   // As in a commit, only the rules can fail a test here; always-accept ports warn.
-  const failed = operator === undefined ? [] : await runTests(operator, tree);
+  const tested = operator === undefined ? [] : await runTests(operator, tree);
   const warnings = operator === undefined ? [] : (await runHostTests(operator, tree)).warnings;
-  const findings = [...warningsWithShadowed(repo), ...warnings, ...failed];
-  if (failed.length > 0)
+  const findings = [...warningsWithShadowed(repo), ...warnings, ...tested];
+  if (tested.some(({ warning }) => !warning))
     throw new OperatorError("invalid", formatFindingCounts(findings), { findings });
   return {
     environment: requireEnvironment(session),
@@ -140,6 +147,7 @@ async function lintTarget(
     tests: countTests(tree.documents),
     findings,
     isByRulesAlone: warnings.length > 0,
+    lapsed: tested.filter(({ rule }) => rule === "test-failed").length,
   };
 }
 

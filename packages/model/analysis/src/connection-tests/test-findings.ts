@@ -120,7 +120,8 @@ export function testDeadlineFindings(
   const narrowed = model === RULES_ONLY ? narrowToTests(configuration, workloads) : undefined;
   // What passes in the smaller fleet passes in the whole one, so that is asked only about a failure.
   if (narrowed !== undefined && !failsAtSomeDeadline(narrowed[0], runOn(narrowed[1]))) return [];
-  const findings = laterFailures(configuration, runOn(workloads)).map(
+  const narrow = (some: Configuration) => (narrowed && narrowToTests(some, workloads)?.[0]) ?? some;
+  const findings = laterFailures(configuration, runOn(workloads), narrow).map(
     (failed): Finding => ({
       path: assertionKey(failed),
       rule: "test-expires",

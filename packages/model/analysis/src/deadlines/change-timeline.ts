@@ -39,6 +39,13 @@ export interface ChangeTimeline extends ConnectionChanges {
   readonly isLaterUnknown?: true;
 }
 
+/** The time from one deadline to the next. */
+interface Period extends Pick<LaterChanges, "from"> {
+  readonly changes: ConnectionChanges;
+  /** What `changes` would be if only the rules after the change had ended at `from`. */
+  readonly ofAfter: ConnectionChanges;
+}
+
 type Sides = readonly [before: Configuration, after: Configuration];
 
 /**
@@ -64,19 +71,24 @@ export function changeTimeline(
   const times = deadlinesOf(rules.filter(isFollowed));
   if (times.length > TIMELINE_DEADLINES_MAX) return { ...now, ...listed, isLaterUnknown: true };
 
-  const periodsOf = (start: Sides, first: ConnectionChanges): LaterChanges[] => [
-    first,
-    ...times.map((unixS) => ({
-      ...compare(...endOnBoth(start, (rule) => isFollowed(rule) && rule.expiresUnixS <= unixS)),
-      from: deadlineText(unixS),
-    })),
-  ];
+  const periodsOf = (start: Sides, first: ConnectionChanges): Period[] => {
+    let [previous, changes] = [start, first];
+    const later = times.map((unixS): Period => {
+      const ends = (rule: ExpiringRule) => isFollowed(rule) && rule.expiresUnixS <= unixS;
+      const [[was, is], [before, after]] = [previous, endOnBoth(previous, ends)];
+      const ofAfter = after === is ? changes : compare(was, after);
+      changes = before === was ? ofAfter : compare(before, after);
+      previous = [before, after];
+      return { changes, ofAfter, from: deadlineText(unixS) };
+    });
+    return [{ changes: first, ofAfter: first }, ...later];
+  };
   const periods = periodsOf(sides, now);
   const [current = now, ...later] = startsOf(periods);
   if (lasting !== undefined && !isBorrowed) {
     const hidden = periodsOf(alone, lasting).map((each, at) => ({
       ...each,
-      ...subtractChanges(each, periods[at] ?? now),
+      changes: subtractChanges(each.changes, periods[at]?.changes ?? now),
     }));
     later.push(...startsOf(hidden).map(({ from: _, ...each }) => each));
   }
@@ -88,18 +100,22 @@ function endOnBoth([before, after]: Sides, isChosen: (rule: ExpiringRule) => boo
   return [withRulesEnded(before, isChosen), withRulesEnded(after, isChosen)];
 }
 
-/** Keeps in each period the entries that start in it, with the time at which they end. */
-function startsOf(periods: readonly LaterChanges[]): LaterChanges[] {
-  return periods.map((period, at) => {
+/**
+ * Keeps in each period the entries that start in it, with the time at which they end. An entry does not end just
+ * because it stops being a difference: removing a deny that would have expired opens a connection for good.
+ */
+function startsOf(periods: readonly Period[]): LaterChanges[] {
+  return periods.map(({ changes, from }, at) => {
     const previous = periods[at - 1];
-    let lasting = previous === undefined ? period : subtractChanges(period, previous);
-    const ending: ConnectionChanges[] = [];
+    let differing = previous === undefined ? changes : subtractChanges(changes, previous.changes);
+    const settled: ConnectionChanges[] = [];
     for (const next of periods.slice(at + 1)) {
-      const gone = subtractChanges(lasting, next);
-      lasting = subtractChanges(lasting, gone);
-      ending.push(endingAt(gone, next.from ?? ""));
+      const gone = subtractChanges(differing, next.changes);
+      const ended = subtractChanges(gone, next.ofAfter);
+      differing = subtractChanges(differing, gone);
+      settled.push(subtractChanges(gone, ended), endingAt(ended, next.from ?? ""));
     }
-    return { ...period, ...joinChanges([lasting, ...ending]) };
+    return { ...joinChanges([differing, ...settled]), ...(from && { from }) };
   });
 }
 

@@ -45,6 +45,15 @@ it("keeps an unattributed flow allowed while the selector rule that allowed it e
   expect(evaluate("inbound", flow, [rule])?.verdict).toBe(ALLOWED);
 });
 
+it("a flow that an ended grant allowed is not allowed, and still names the grant's rule", () => {
+  const flow = { party: LAB, more: { verdict: ALLOWED, rule: 1 } };
+  expect(evaluate("inbound", flow, ["grant:a/tcp"])).toMatchObject({
+    verdict: NOT_ALLOWED,
+    rule: "grant:a/tcp",
+  });
+  expect(evaluate("inbound", flow, ["a/tcp"])?.rule).toBe("");
+});
+
 describe.each(["inbound", "outbound"] as const)("the peer of an %s flow", (direction) => {
   const build = direction === "inbound" ? dayRecord : outboundRecord;
   const peer = (app: string) => ({ workload: "peer", labels: { app } });

@@ -34,6 +34,24 @@ function suggest(
   return suggestRules({ table, span: SPAN, fleet, configuration, ...request });
 }
 
+it("suggests no permanent rule for a flow that a rule with a deadline allowed", () => {
+  const flows = [1, 2, 3].map((rule) => ({ from: `192.0.2.${rule}`, more: { rule } }));
+  const record = dayRecord("db", DAY, flows);
+  record.page?.ruleIds.push("grant:a/tcp", "b/tcp", "c/tcp");
+  const table = new FlowTable();
+  table.put(record);
+  const rules = [{ id: "b", peers: [], expires: "2030-01-01T00:00Z" }];
+  const configuration = {
+    addressGroups: [],
+    services: [],
+    rulesets: [{ name: "x", scope: {}, rules }],
+  };
+  const request = { selector: {}, table, configuration };
+  const { rulesets, omitted } = suggest([host("db", { role: "db" }, 1)], () => [], request);
+  expect(rulesets).toMatchObject([{ rules: [{ peers: [{ cidr: "192.0.2.3/32" }] }] }]);
+  expect(omitted.map(({ reason }) => reason)).toEqual(["temporary", "temporary"]);
+});
+
 describe("suggestRules with prefixes", () => {
   const db = host("db", { role: "db" }, 1);
   const fleet = [

@@ -17,7 +17,7 @@ import {
   TIMELINE_DEADLINES_MAX,
   throughText,
 } from "@ringwall/analysis";
-import { andMore, count } from "@ringwall/basics";
+import { andMore } from "@ringwall/basics";
 import { formatSelector } from "@ringwall/labels";
 import { formatIcmpTargets, type PortRange, uncoveredTraffic } from "@ringwall/policy";
 import { tagsText } from "@ringwall/routes";
@@ -127,7 +127,7 @@ export function deadlineParts({
       ? []
       : [
           {
-            title: `changes ${count(deadlines.length, "deadline")}`,
+            title: "deadlines",
             lines: deadlines.map(deadlineLine),
           },
         ]),

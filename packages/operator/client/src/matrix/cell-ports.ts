@@ -13,17 +13,16 @@ interface Segment extends PortRange {
  * Formats a cell's ports, such as `icmp; for some: 443/tcp`. First come the ports that are fully
  * open for every allowed pair, then those that are open for only some pairs or addresses. Ports
  * that are limited to interfaces follow, as in `9100/tcp through wg0`. Last comes the next change
- * at a deadline, as in `22, 443/tcp until T, then 443/tcp`.
+ * at a deadline, as in `22, 443/tcp (until T, then 443/tcp)`.
  */
 export function cellPorts(cell: MatrixCell): string {
   const { later, pairs } = cell;
   const ports = currentPorts(cell);
   if (later === undefined) return ports;
   const until = `${deadlinePhrase({ expires: later.from })}${later.isExact ? "" : " at the latest"}`;
-  if (later.pairs === 0) return `${ports} ${until}`;
-  const others = currentPorts(later);
-  const rest = others === ports ? `for ${later.pairs} of ${count(later.of, "pair")}` : others;
-  return `${pairs === 0 ? "none" : ports} ${until}, then ${rest}`;
+  if (later.pairs === 0) return `${ports} (${until})`;
+  const whom = later.pairs === pairs ? "" : ` for ${later.pairs} of ${count(later.of, "pair")}`;
+  return `${pairs === 0 ? "none" : ports} (${until}, then ${currentPorts(later)}${whom})`;
 }
 
 function currentPorts(cell: MatrixCell): string {

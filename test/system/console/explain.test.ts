@@ -180,6 +180,22 @@ describe.skipIf(NO_BROWSER !== "")("Explain and Rules", () => {
     expect(new URL(page.url()).search).toBe(`?view=changes&commit=${sequence}`);
   });
 
+  it("shows a grant's deadline, and lists the grant as no issue", async () => {
+    const expires = "2090-03-01T18:00:00Z";
+    const applied = await apply(`kind: Ruleset
+name: grant.0000000a
+scope: ringwall/workload=db-1
+rules: [{ peers: [ringwall/workload=batch-1], ports: [5433], expires: ${expires} }]`);
+    expect(applied.code).toBe(0);
+    await open({ view: "ask", from: "batch-1", to: "db-1", target: "5433/tcp" });
+    await expect
+      .poll(() => textOf(".verdict-card"), POLL)
+      .toContain(`allowed until ${expires}, then denied`);
+    await open({});
+    await page.getByText("Recent changes").waitFor();
+    expect(await textOf("main")).not.toContain("ringwall/workload");
+  });
+
   it("says how to lift a quarantine", async () => {
     await shop.dev.read("quarantine", "web-2");
     const { draft } = await askBoth("web-2", "api-1", "8080");

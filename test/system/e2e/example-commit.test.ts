@@ -21,6 +21,7 @@ it("the example of dev and demo is committed once, although answers are lost", a
       if (toLose.delete(verb)) throw new OperatorError("transport", `no answer to ${verb}`);
       return answer;
     },
+    nowMs: Date.now,
     callAll: real.callAll.bind(real),
     follow: real.follow.bind(real),
     [Symbol.asyncDispose]: async () => undefined,

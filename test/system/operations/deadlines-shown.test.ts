@@ -65,7 +65,10 @@ it("the CLI shows deadlines, and an ended rule fails no pipeline", {
     "get inventory -o yaml",
   ])
     expect(await run(line)).not.toContain("ringwall/workload");
-  await run("delete ruleset grant.0000000a");
+  const { version } = JSON.parse(await plane.must(["get", "policy", "db-1", "--json"])).policy;
+  await run("delete ruleset grant.0000000a --wait");
+  expect(await run("history db-1 --limit 1")).toContain("remove rule grant.0000000a/allow");
+  expect(await run(`get policy db-1 --version ${version}`)).toContain("grant.0000000a/allow");
 
   const repo = join(plane.directory, "repo");
   const at = `--repo ${repo} --env prod`;

@@ -12,6 +12,8 @@ import type { CallOptions, Operator } from "./operator.ts";
 
 /** Base class that implements Operator's typed calls on top of a transport of raw bytes. */
 export abstract class ByteOperator implements Operator {
+  abstract nowMs(): number;
+
   /** Like `call`, but with an encoded request and response. Proxies use it directly. */
   abstract ask(verb: string, request: Uint8Array, options?: CallOptions): Promise<Uint8Array>;
 

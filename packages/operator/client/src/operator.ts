@@ -22,6 +22,8 @@ export interface CallOptions {
 
 /** A client of the control plane's operator API, independent of the transport. */
 export interface Operator extends AsyncDisposable {
+  /** Returns the Unix time, by which answers tell the rules that have ended. */
+  nowMs(): number;
   /**
    * Calls `<prefix>.api.<noun>.<verb>` and returns the response. Throws OperatorError `transport`.
    */

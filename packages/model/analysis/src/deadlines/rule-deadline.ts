@@ -1,6 +1,11 @@
 /** A rule's deadline as every answer shows it. */
 import { deadlineOf, isEnded, type RuleSpec } from "@ringwall/policy";
-import { deadlineText } from "@ringwall/rendered/decide";
+import {
+  type DecisionRule,
+  deadlineText,
+  hasEnded,
+  type TimeBounds,
+} from "@ringwall/rendered/decide";
 
 /** Both fields are absent for a rule that never ends. */
 export interface RuleDeadline {
@@ -18,13 +23,16 @@ export function ruleDeadline(rule: RuleSpec): RuleDeadline {
 
 /** Returns a rendered rule's deadline. A policy omits one that has passed, which `authored` then supplies. */
 export function renderedDeadline(
-  { expiresUnixS }: { readonly expiresUnixS?: number },
-  nowMs: number,
+  rule: Pick<DecisionRule, "action" | "expiresUnixS">,
+  now: number | TimeBounds,
   authored: RuleDeadline = {},
 ): RuleDeadline {
-  if (expiresUnixS === undefined) return authored.hasEnded ? authored : {};
-  const hasEnded = expiresUnixS * 1000 <= nowMs;
-  return { expires: deadlineText(expiresUnixS), ...(hasEnded && { hasEnded }) };
+  if (rule.expiresUnixS === undefined) return authored.hasEnded ? authored : {};
+  const bounds = typeof now === "number" ? { earliestMs: now, latestMs: now } : now;
+  return {
+    expires: deadlineText(rule.expiresUnixS),
+    ...(hasEnded(rule, bounds) && { hasEnded: true }),
+  };
 }
 
 /** Returns `until T` or `ended at T`. Empty without a deadline. */

@@ -146,6 +146,10 @@ export class BusOperator extends ByteOperator {
     startFailover(bus, { log, outage: () => repeater.outage });
   }
 
+  override nowMs(): number {
+    return Date.now();
+  }
+
   override async call<Name extends CallName>(
     verb: Name,
     body: CallRequestInit<Name>,

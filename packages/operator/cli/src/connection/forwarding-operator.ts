@@ -15,6 +15,10 @@ export abstract class ForwardingOperator implements Operator {
     this.#inner = inner;
   }
 
+  nowMs(): number {
+    return this.#inner.nowMs();
+  }
+
   call<Name extends CallName>(
     verb: Name,
     body: CallRequestInit<Name>,

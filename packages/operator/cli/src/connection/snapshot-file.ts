@@ -124,6 +124,11 @@ export class SnapshotOperator implements Operator {
     this.#blobs = new Map(contents.map((data) => [toHex(sha256(data)), data]));
   }
 
+  /** Rules go on ending after the export. */
+  nowMs(): number {
+    return Date.now();
+  }
+
   /** Reads a file that `ringwall get workloads --export` wrote. Throws OperatorError `usage`. */
   static async open(file: string): Promise<SnapshotOperator> {
     // Most commands load this file, and few need the reader of ledgers.

@@ -8,7 +8,8 @@ import { withRuleNames } from "../explain/index.ts";
 const ROUTE_NUMBERS = /^(upsert route \S+ via=\S+) weights=\S* endpoints=\d+/;
 /** The renderer divides a split by port, family and weight, and appends those to its key. */
 const KEY_SUFFIX = /#(?:tcp|udp)\/\S*/;
-const NAMES_RULE = /\brule |\bpeers /;
+/** Rules that nobody wrote, such as the one that closes a direction, have no UUID. */
+const NAMES_RULE = /\b(?:rule|peers) \S*[0-9a-f]{8}-/i;
 
 /** True if a change is about a rule that `ruleNames` lacks. */
 export function lacksRuleName(change: string, ruleNames: ReadonlyMap<string, string>): boolean {

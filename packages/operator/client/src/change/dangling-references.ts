@@ -7,12 +7,14 @@ import {
   type Configuration,
   type ContainersSpec,
   effectiveWorkloads,
+  grantIdOf,
   hasClusterRoutes,
   isClusterRuleset,
   isHealth,
   isHostedPod,
   mayHostContainers,
   pathOf,
+  type RulesetSpec,
   readTree,
   type SelectorSpec,
   servingTags,
@@ -113,7 +115,9 @@ export function unmatchedSelectors(
     const message = unmatchedText(selector, workloads);
     ends.push({ unit, path, rule: "selector-unmatched", message });
   };
-  for (const spec of configuration.rulesets.filter((each) => !isClusterRuleset(each))) {
+  // A grant selects by a label that listings leave out, and ends by itself.
+  const isChecked = (spec: RulesetSpec) => !isClusterRuleset(spec) && grantIdOf(spec) === undefined;
+  for (const spec of configuration.rulesets.filter(isChecked)) {
     const unit = pathOf({ kind: "Ruleset", spec });
     look(unit, "scope", spec.scope);
     for (const { rule, list, position } of authoredRules(spec)) {

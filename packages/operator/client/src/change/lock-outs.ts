@@ -48,7 +48,7 @@ export async function previewLockOuts(comparison: Comparison): Promise<LockOut[]
     if (!(error instanceof OperatorError) || error.code === "interrupted") throw error;
     const reported = (await statusesOf(comparison))?.flatMap(reportedFallback) ?? [];
     const { before, after } = await comparison.documents();
-    const nowMs = Date.now();
+    const nowMs = comparison.operator.nowMs();
     const sides = { before: configurationAt(before, nowMs), after: configurationAt(after, nowMs) };
     const ports = portsAtRisk(sides, reported);
     return ports.length === 0

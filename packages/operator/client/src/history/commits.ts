@@ -4,12 +4,13 @@ import { type Operator, unwrapResponse } from "../operator.ts";
 
 const PAGE = 500;
 
-/** Yields commits, newest first, fetching pages on demand. */
+/** Yields commits, newest first, fetching pages on demand. With `before`, only those with a lower number. */
 export async function* commitsNewestFirst(
   operator: Operator,
   pageSize = PAGE,
+  before = 0n,
 ): AsyncGenerator<CommitSummary> {
-  let beforeSequence = 0n;
+  let beforeSequence = before;
   for (;;) {
     const answer = unwrapResponse(
       "config.commits",

@@ -28,6 +28,7 @@ export {
   mayConcern,
   readHostEvents,
 } from "./host-events.ts";
+export { readRuleNamesAt, readVersionRuleNames } from "./past-rule-names.ts";
 export { isInRange, parseTime, TIME_HINT, type TimeRange, timeRange } from "./time-range.ts";
 export {
   computeHops,

@@ -97,7 +97,7 @@ class Comparison {
   readonly #registry: Registry;
   readonly #engine = new Engine();
   /** A deadline that passes between two renders is no difference between their trees. */
-  readonly #unixMs = Date.now();
+  readonly #unixMs: number;
   /** Each workload's digest under the tree that the engine has last rendered. */
   readonly #digests = new Map<string, string | undefined>();
   /** Undefined if the first tree cannot be read. */
@@ -106,6 +106,7 @@ class Comparison {
   private constructor(operator: Operator, registry: Registry) {
     this.#operator = operator;
     this.#registry = registry;
+    this.#unixMs = operator.nowMs();
     // A workload that is marked as enforced would stay so without the document that enforces it.
     const specs = registry.workloads.map((each) => ({ ...workloadSpec(each), enforced: false }));
     this.#engine.apply(specs.map((workload) => ({ kind: "workload", workload })));

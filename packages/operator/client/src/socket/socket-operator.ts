@@ -55,6 +55,10 @@ export class SocketOperator extends ByteOperator {
     });
   }
 
+  override nowMs(): number {
+    return Date.now();
+  }
+
   override async ask(
     verb: string,
     request: Uint8Array,

@@ -71,7 +71,7 @@ export async function analysisMerger(
   known?: KnownWorkloads,
 ): Promise<(authored: Configuration, unixMs?: number) => Configuration> {
   const merge = await clusterMerger(operator, configurations, known);
-  const nowMs = Date.now();
+  const nowMs = operator.nowMs();
   return (authored, unixMs = nowMs) => merge(configurationAt(authored, unixMs));
 }
 

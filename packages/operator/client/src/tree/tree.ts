@@ -87,6 +87,6 @@ export function liveConfiguration(
   read: Omit<LiveConfiguration, "configuration">,
   workloads?: KnownWorkloads,
 ): Promise<LiveConfiguration> {
-  const unixMs = Math.max(Date.now(), Number(read.tree.head?.timeUnixMs ?? 0n));
+  const unixMs = Math.max(operator.nowMs(), Number(read.tree.head?.timeUnixMs ?? 0n));
   return withLivePolicies(operator, { ...read, configuration: read.authored }, workloads, unixMs);
 }

@@ -18,6 +18,7 @@ function follow(answers: Readonly<Record<string, unknown>>): LiveFleet {
       if (verb in answers) return answers[verb];
       throw new OperatorError("transport", `${verb}: nobody answers`);
     },
+    nowMs: Date.now,
     callAll: async () => [],
     follow: async function* () {
       yield* [];

@@ -77,6 +77,7 @@ export class Admin extends BusOperator {
   /** Runs the CLI over this connection, and leaves it open. */
   ringwall(...args: readonly string[]): Promise<string> {
     const operator: Operator = {
+      nowMs: Date.now,
       call: this.call.bind(this),
       callAll: this.callAll.bind(this),
       follow: this.follow.bind(this),

@@ -6,6 +6,7 @@ import {
   listCommits,
   listVersions,
   readConfiguration,
+  readVersionRuleNames,
   revisionText,
   ruleNames,
   shortHex,
@@ -146,7 +147,11 @@ async function showVersions(
   };
   const names = out.json
     ? new Map<string, string>()
-    : ruleNames((await readConfiguration(operator)).configuration);
+    : await readVersionRuleNames(
+        operator,
+        entries,
+        ruleNames((await readConfiguration(operator)).configuration),
+      );
   out.result(document, () => [
     ...entries.flatMap((entry) => entryLines(session, entry, names)),
     ...(entries.length === 0 && gapText === undefined ? ["no version in this time range"] : []),

@@ -87,7 +87,9 @@ class RuleNameCache {
     if (this.#disabled || event.changes.length === 0) return new Map();
     const known = this.#names;
     if (known === undefined || event.changes.some((change) => lacksRuleName(change, known))) {
-      this.#names = ruleNames((await readConfiguration(this.#operator)).configuration);
+      const { configuration } = await readConfiguration(this.#operator);
+      // A deleted rule keeps its name.
+      this.#names = new Map([...(known ?? []), ...ruleNames(configuration)]);
     }
     return this.#names ?? new Map();
   }

@@ -6,6 +6,7 @@ import {
   type Operator,
   reachNote,
   readPolicy,
+  readVersionRuleNames,
   ruleNames,
   sendNote,
   sharedNodeOf,
@@ -108,8 +109,9 @@ async function versionRows(
   const verb = "policy.history";
   const request = { workload, limit: 0 };
   const { entries } = unwrapResponse(verb, await operator.call(verb, request));
-  const names =
-    fleetView.estate === undefined ? new Map() : ruleNames(fleetView.estate.configuration);
+  const { estate } = fleetView;
+  const current = estate === undefined ? new Map() : ruleNames(estate.configuration);
+  const names = await readVersionRuleNames(operator, entries, current);
   return entries.map(({ version, timeUnixMs, inputs, changes, note }) => ({
     version: Number(version),
     timeUnixMs: Number(timeUnixMs),

@@ -1,8 +1,10 @@
 import { toJson } from "@bufbuild/protobuf";
 import {
+  isClosingRule,
   modeName,
   readConfiguration,
   readPolicy,
+  readRuleNamesAt,
   ruleDeadlines,
   ruleNames,
   shortHex,
@@ -54,11 +56,15 @@ async function getPolicy(session: Session, id: string, options: PolicyOptions): 
   const node = answer.node && { id: answer.node, version: answer.nodeVersion };
   const missingRoutes = policy.outboundRoutes.flatMap((route) => namedNodeRoute(route) ?? []);
   const rules = bodyRules(policy);
-  // JSON has no names, but only the documents tell that a rule without peers has ended.
-  const needsDocuments = !out.json || rules.some(({ peerCidrs }) => peerCidrs.length === 0);
-  const live = needsDocuments ? await readConfiguration(operator) : undefined;
-  const deadlines = live && ruleDeadlines(live.configuration);
-  const hasEnded = rules.some(({ id: ruleId }) => deadlines?.get(authoredIdOf(ruleId))?.hasEnded);
+  const { configuration } = await readConfiguration(operator);
+  const deadlines = ruleDeadlines(configuration);
+  const ids = [...new Set(rules.map((rule) => authoredIdOf(rule.id)))];
+  const current = ruleNames(configuration);
+  const isLacking = ids.some((each) => !current.has(each) && !isClosingRule(each));
+  const past =
+    isLacking && answer.inputs ? await readRuleNamesAt(operator, answer.inputs.commitId) : [];
+  const names = new Map([...past, ...current]);
+  const hasEnded = ids.some((each) => deadlines.get(each)?.hasEnded);
   const order =
     hasOrderedRules(policy) || hasEnded ? evaluationOrder(policy, deadlines) : undefined;
   const openNamespaces = [...readNewPodDecision(policy).openNamespaces];
@@ -69,11 +75,11 @@ async function getPolicy(session: Session, id: string, options: PolicyOptions): 
     configSequence: answer.inputs?.configSequence ?? 0n,
     registryRevision: answer.inputs?.registryRevision ?? 0n,
     policy: toJson(WorkloadPolicySchema, policy),
+    ruleNames: Object.fromEntries([...names].filter(([each]) => ids.includes(each))),
     ...(order && { evaluationOrder: order }),
     ...(openNamespaces.length > 0 && { openNamespaces }),
     ...(node && { routesFromNode: node }),
   };
-  const names = live ? ruleNames(live.configuration) : new Map<string, string>();
   out.result(document, () => {
     const { paint } = out;
     const lines = [

@@ -34,7 +34,13 @@ import {
 import { Command } from "commander";
 import { connectOperator } from "../../../connection/bus-operator.ts";
 import { type CommandContext, type Session, withSession } from "../../../session.ts";
-import { addLocalOptions, type LocalOptions, loadStoredPolicy, withAgentErrors } from "./local.ts";
+import {
+  addLocalOptions,
+  type LocalOptions,
+  loadStoredPolicy,
+  readHostTime,
+  withAgentErrors,
+} from "./local.ts";
 
 /** Timeout for fetching rule names from the control plane. */
 const RULE_NAMES_TIMEOUT_MS = 2_000;
@@ -69,7 +75,7 @@ export function agentCountersCommand(context: CommandContext): Command {
 
 async function counters(session: Session, options: LocalOptions): Promise<void> {
   const { out } = session;
-  const { policy } = await loadStoredPolicy(options);
+  const { policy, workload } = await loadStoredPolicy(options);
   const backend = localBackend(options);
   // Read before the senders, so that a packet that arrives in between is not reported as unlisted.
   const chainPackets = await withAgentErrors(() => backend.chainPackets());
@@ -82,13 +88,17 @@ async function counters(session: Session, options: LocalOptions): Promise<void> 
   const configuration = await fetchConfiguration(session);
   const names = configuration ? ruleNames(configuration) : new Map<string, string>();
   const deadlines = configuration && ruleDeadlines(configuration);
-  const nowMs = Date.now();
+  const now = await readHostTime(options);
+  if (configuration === undefined && !out.json)
+    out.note(
+      `this host stores no rule names; \`ringwall get policy ${workload} --json\` has them in ruleNames`,
+    );
   const isOrdered = hasOrderedRules(policy);
   const rules = [RuleDirection.INBOUND, RuleDirection.OUTBOUND]
     .flatMap((direction) => rulesInOrder(policy, direction))
     .map((each) => {
       const authored = each.peerCidrs.length === 0 ? deadlines?.get(authoredIdOf(each.id)) : {};
-      return { each, deadline: renderedDeadline(each, nowMs, authored) };
+      return { each, deadline: renderedDeadline(each, now, authored) };
     })
     .map(({ each, deadline }) => ({
       id: each.id,

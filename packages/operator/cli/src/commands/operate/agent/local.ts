@@ -2,11 +2,13 @@ import {
   ANY_WORKLOAD,
   FileStore,
   GuestFileStore,
+  loadHostTime,
   type PolicyRecord,
   type StoredState,
 } from "@ringwall/agent";
 import { AgentError, messageOf, OperatorError, systemCode } from "@ringwall/basics";
 import { AGENT_STATE_DIRECTORY } from "@ringwall/host-setup/agent-unit";
+import type { TimeBounds } from "@ringwall/rendered";
 import { type Command, Option } from "commander";
 
 /** Options shared by the `agent` subcommands that inspect this host. */
@@ -63,6 +65,11 @@ export async function loadStoredPolicy(options: LocalOptions): Promise<PolicyRec
     lines: faults,
     hint: "start the agent to fetch a policy: ringwall agent run",
   });
+}
+
+/** Returns the time by which this host's agent ends rules, which a clock that is behind does not set back. */
+export async function readHostTime({ stateDir }: LocalOptions): Promise<TimeBounds> {
+  return (await loadHostTime(stateDir, () => undefined)).clock.read();
 }
 
 /** Runs a host operation and converts an AgentError to an OperatorError. */

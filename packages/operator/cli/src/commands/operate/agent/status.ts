@@ -9,7 +9,13 @@ import {
 } from "@ringwall/client";
 import { isOnlyInFile, localBackend, patternsIn, readNamesView } from "@ringwall/host-setup";
 import { NOT_ENFORCING_FIX, NOT_ENFORCING_REASONS } from "@ringwall/problems";
-import { bodyRules, hasOrderedRules, ownRoutes, rulesInOrder } from "@ringwall/rendered";
+import {
+  bodyRules,
+  hasOrderedRules,
+  ownRoutes,
+  rulesInOrder,
+  type TimeBounds,
+} from "@ringwall/rendered";
 import {
   containerNoteView,
   type NotEnforcingCause,
@@ -23,7 +29,13 @@ import { foldLine } from "../../../output/fold-line.ts";
 import type { Out } from "../../../output/out.ts";
 import { type CommandContext, type Session, withSession } from "../../../session.ts";
 import { type ContainerStatus, readContainerStatus } from "./container-status.ts";
-import { addLocalOptions, type LocalOptions, loadStoredState, withAgentErrors } from "./local.ts";
+import {
+  addLocalOptions,
+  type LocalOptions,
+  loadStoredState,
+  readHostTime,
+  withAgentErrors,
+} from "./local.ts";
 
 /** `ringwall agent status`. */
 export function agentStatusCommand(context: CommandContext): Command {
@@ -52,9 +64,10 @@ async function status({ out, context }: Session, options: LocalOptions): Promise
     options.stateDir,
     record?.policy,
   );
+  const stored = record && describe(record, await readHostTime(options));
   const document = {
     workload: record?.workload ?? options.workload,
-    stored: record === undefined ? null : describe(record),
+    stored: stored ?? null,
     inForce: found?.digest ?? "",
     agrees: found?.digest === record?.digest && found?.mode === record?.policy.mode,
     ...(isInFile && { notEnforcing: "file-backend" as const }),
@@ -69,7 +82,7 @@ async function status({ out, context }: Session, options: LocalOptions): Promise
     }),
   };
   out.result(document, () => [
-    ...statusLines(out, document, record),
+    ...statusLines(out, document, stored),
     ...(containers ? containerLines(out, containers) : []),
   ]);
 }
@@ -98,13 +111,13 @@ async function readNameProblem(
   return view instanceof OperatorError ? view.message : view.problem;
 }
 
-function describe({ epoch, digest, policy }: PolicyRecord) {
+function describe({ epoch, digest, policy }: PolicyRecord, now: TimeBounds) {
   const rules = bodyRules(policy);
   const { interfaces, domains } = patternsIn(policy);
   const deadlines = rules
     .filter(({ expiresUnixS }) => expiresUnixS !== undefined)
     .sort((a, b) => (a.expiresUnixS ?? 0) - (b.expiresUnixS ?? 0))
-    .map((rule) => ({ id: rule.id, ...renderedDeadline(rule, Date.now()) }));
+    .map((rule) => ({ id: rule.id, ...renderedDeadline(rule, now) }));
   return {
     epoch,
     version: policy.version,
@@ -159,12 +172,11 @@ function statusLines(
     readonly faults: readonly string[];
     readonly nameProblem?: string;
   },
-  record: PolicyRecord | undefined,
+  stored: ReturnType<typeof describe> | undefined,
 ): string[] {
   const { inForce, agrees, notEnforcing, refused, faults, nameProblem } = document;
   const optional = (title: string, text: string | undefined) =>
     text === undefined ? [] : foldLine(title.padEnd(10) + text, columns, 10);
-  const stored = record === undefined ? undefined : describe(record);
   const other =
     inForce === stored?.digest
       ? "the stored policy, but modified or disabled; a running agent repairs it"

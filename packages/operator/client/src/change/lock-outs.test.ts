@@ -57,7 +57,10 @@ describe.each([
   ])("the documents decide about %s", async (_, before, after, ports) => {
     const found = await previewLockOuts({
       change: { puts: [{ path: "policy/ruleset/db/ruleset.yaml" }], removals: [] },
-      operator: { call: async (name) => (name === failing ? fail() : { result: { case: "ok" } }) },
+      operator: {
+        nowMs: Date.now,
+        call: async (name) => (name === failing ? fail() : { result: { case: "ok" } }),
+      },
       documents: async () => ({ before: side(before), after: side(after) }),
       withWorkloads: fail,
       statuses: async () => [{ facts: { always_accept: "", fallback: "tcp/2222" } }],

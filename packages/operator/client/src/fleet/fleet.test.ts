@@ -26,7 +26,9 @@ describe("readPartOfFleet", () => {
       const workloads = RECORDS.filter((record) => filter.ids.includes(record.id));
       return create(ListWorkloadsResponseSchema, { workloads });
     };
-    const { records } = await readPartOfFleet({ call } as unknown as Operator, [id]);
+    const { records } = await readPartOfFleet({ call, nowMs: Date.now } as unknown as Operator, [
+      id,
+    ]);
     expect([...records.keys()]).toEqual(expected);
     expect(asked).toHaveLength(requests);
     expect(asked).not.toContainEqual([]);

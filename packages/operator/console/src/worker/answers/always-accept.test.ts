@@ -18,7 +18,8 @@ function fleet() {
   });
   live.workloads.set({ byId: new Map(records.map((each) => [each.id, each])), isWhole: true });
   const tree = { head: undefined, environment: "", files: [] };
-  live.configuration.set({ tree, ...new PolicyTree().effective() });
+  const { configuration } = new PolicyTree().effective();
+  live.configuration.set({ tree, configuration, authored: configuration, findings: [] });
   const report = (ports: string, ackedVersion = 1n) => {
     const status = create(WorkloadStatusSchema, {
       workload: "db",

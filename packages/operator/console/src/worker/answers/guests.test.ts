@@ -41,6 +41,7 @@ function fleet(podStatus: Status = {}) {
   live.configuration.set({
     ...empty,
     configuration,
+    authored: configuration,
     tree: { head: undefined, environment: "", files: [] },
   });
   const status = (workload: string, more: Status) => {

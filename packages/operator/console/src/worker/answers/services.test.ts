@@ -32,6 +32,7 @@ it("names the object behind a followed route, and shows the share that it refuse
   live.configuration.set({
     ...empty,
     configuration,
+    authored: configuration,
     tree: { head: undefined, environment: "", files: [] },
   });
 

@@ -14,6 +14,7 @@ function operatorWith(missed: number) {
   const heldQuarantines = [{ ruleId: "lost", prefix: "10.0.0.1/32" }];
   return {
     call: async () => ({ files: [], workloads: [], refused: [] }),
+    nowMs: Date.now,
     callAll: async () => [
       answer("version-keeper", "keeper"),
       answer("agent-gateway", "idle"),

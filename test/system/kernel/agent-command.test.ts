@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { FileStore } from "@ringwall/agent";
 import { inNetns, Netlab, runTool } from "@ringwall/devenv";
-import { bodyDigest } from "@ringwall/rendered";
+import { bodyDigest, canonical } from "@ringwall/rendered";
 import { eventually, testKeys } from "@ringwall/testkit";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { cleanEnvironment, MAIN } from "../../support/cli/command.ts";
@@ -198,5 +198,28 @@ kernelSuite("ringwall agent", () => {
     const text = await countersText();
     expect(text).toMatch(/^o0 +admin deny gre from 1 peer +0$/m);
     expect(text).toMatch(/^NOT ALLOWED TO .*\n10\.1\.0\.2 +443\/TCP +\d+$/m);
+  });
+
+  it("status and counters show deadlines, and which rules have ended", async () => {
+    const base = withOrdered({ ...policy(), version: 3n }, [
+      ["in", "admin", "deny", "gre", [caller.cidr()]],
+      ["in", "admin", "deny", "icmp", [caller.cidr()]],
+    ]);
+    const times = ["2020-03-01T18:00:00Z", "2090-03-01T18:00:00Z"];
+    const orderedRules = base.orderedRules.map((rule, at) => ({
+      ...rule,
+      expiresUnixS: Date.parse(times[at] ?? "") / 1000,
+    }));
+    const timed = canonical({ ...base, orderedRules });
+    const record = { workload: "server", epoch: 1n, inputs: undefined, policy: timed };
+    await new FileStore("server", stateDir).save({ ...record, digest: bodyDigest(timed) });
+    await server.backend.install(timed);
+    expect(await read("status")).toMatchObject({
+      agrees: true,
+      stored: { deadlines: [{ expires: times[0], hasEnded: true }, { expires: times[1] }] },
+    });
+    const text = await countersText();
+    expect(text).toContain(`(ended at ${times[0]})`);
+    expect(text).toContain(`(until ${times[1]})`);
   });
 });

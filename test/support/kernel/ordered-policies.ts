@@ -29,7 +29,11 @@ export type OrderedText = readonly [
   action: keyof typeof ACTIONS,
   traffic: string,
   peers: readonly string[],
-  more?: { readonly interfaces?: string[]; readonly domains?: string[] },
+  more?: {
+    readonly interfaces?: string[];
+    readonly domains?: string[];
+    readonly expiresUnixS?: number;
+  },
 ];
 
 /** Adds ordered rules to a policy. Each has its position as its order and the id `oPOSITION`. */

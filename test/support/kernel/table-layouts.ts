@@ -54,6 +54,15 @@ const named = (peers: string[]) =>
     ["in", "baseline", "deny", "udp/53", peers],
     ["out", "ordinary", "allow", "tcp/443", [], { domains: ["*.example.net", "example.com"] }],
   ]);
+const expiresUnixS = 4_000_000_000;
+const expiring = (peers: string[]) =>
+  withOrdered(allowing(peers), [
+    ["in", "admin", "pass", "tcp/22", ["10.8.0.0/16"], { expiresUnixS }],
+    ["in", "admin", "deny", "tcp/80", ["10.9.0.0/16"], { expiresUnixS }],
+    ["in", "ordinary", "allow", "tcp/22", peers, { expiresUnixS, interfaces: ["wg0"] }],
+    ["out", "ordinary", "allow", "tcp/443", [], { expiresUnixS, domains: ["example.com"] }],
+  ]);
+const TIMER = ["allow_timers", `${expiresUnixS} timeout 1h`] as const;
 const LEARNED = [nameSetName("example.com", "ip"), "192.0.2.1"] as const;
 
 const ROUTE: RouteText = {
@@ -238,6 +247,20 @@ export const LAYOUTS: readonly Layout[] = [
     name: "guests with domains",
     build: (peers) => guestTable({ routed1: named(peers) }, ON_IPVS_NODE),
     dynamic: LEARNED,
+  },
+  {
+    name: "a host with deadlines",
+    build: (peers) =>
+      compileRuleset(admitting(expiring(peers)), {
+        engineNetworks: ENGINE_NETWORKS,
+        fallback: parseAlwaysAccept("tcp/22,tcp/80").map(trafficOf),
+      }),
+    dynamic: TIMER,
+  },
+  {
+    name: "containers with deadlines",
+    build: (peers) => guestTable({ bridged1: expiring(peers) }, ON_IPVS_NODE, ENGINE),
+    dynamic: TIMER,
   },
   {
     name: "a host with containers",

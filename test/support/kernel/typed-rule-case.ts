@@ -48,6 +48,7 @@ const rule = fc.record({
   traffic,
   peerCidrs: fc.subarray(["10.0.0.1/32", "10.0.0.9/32", "fd00::1/128", "fd00::9/128"]),
   hasPrefixes: fc.boolean(),
+  expiresUnixS: fc.constantFrom(0, 0, 1_800_000_000, 4_102_444_799),
   direction: fc.constantFrom(RuleDirection.INBOUND, RuleDirection.OUTBOUND),
   tier: fc.constantFrom(RuleTier.ADMIN, RuleTier.ORDINARY, RuleTier.BASELINE),
   action: fc.constantFrom(RuleAction.ALLOW, RuleAction.ALLOW, RuleAction.DENY, RuleAction.PASS),
@@ -66,7 +67,7 @@ const table = fc
         const match = { ruleId, protocol, ports, peerCidrs: hasPrefixes ? PREFIXES : peerCidrs };
         return { ...ordering, ...types, match, order: at + 1 };
       });
-      // The prefixes' sets exist from the first load on, because only nft creates them.
+      // The sets of prefixes and of timers exist from the first load on, because only nft creates them.
       const keepers = [
         { action: RuleAction.ALLOW, tier: RuleTier.ADMIN },
         { action: RuleAction.DENY, tier: RuleTier.ADMIN },
@@ -77,6 +78,7 @@ const table = fc
         ...ordering,
         direction: RuleDirection.INBOUND,
         order: 100 + at,
+        expiresUnixS: at === 0 ? 1_900_000_000 : 0,
         match: { ruleId: `prefixes-${at}`, protocol: Protocol.ANY, peerCidrs: PREFIXES },
       }));
       return guestBody(

@@ -4,6 +4,7 @@
  */
 import { type FleetSnapshot, listStatus, readClusterIndex, readFleet } from "@ringwall/client";
 import { renderPolicies } from "@ringwall/engine/testing";
+import { configurationAt } from "@ringwall/policy";
 import { bodyDigest } from "@ringwall/rendered";
 import { eventually } from "@ringwall/testkit";
 import { toHex, type WorkloadStatus } from "@ringwall/wire";
@@ -18,7 +19,7 @@ const DEADLINE_MS = 120_000;
  * A node's policy also depends on the `namespaces` of a followed cluster.
  */
 export function findOutdated(
-  { configuration, workloads }: FleetSnapshot,
+  { tree, configuration, workloads }: FleetSnapshot,
   statuses: readonly WorkloadStatus[],
   ids: readonly string[],
   namespaces?: readonly string[],
@@ -26,7 +27,8 @@ export function findOutdated(
   const specs = workloads.map(({ workload }) => workload);
   const newPods = new NewPodInput();
   for (const spec of specs) newPods.workloadChanged(undefined, spec);
-  const rendered = newPods.addTo(configuration, namespaces);
+  const current = configurationAt(configuration, Number(tree.head?.timeUnixMs ?? 0n));
+  const rendered = newPods.addTo(current, namespaces);
   const policies = renderPolicies(rendered, specs, (id) => ids.includes(id));
   const acked = new Map(statuses.map((each) => [each.workload, toHex(each.ackedDigest)]));
   return ids.filter((id) => acked.get(id) !== bodyDigest(policies.get(id)));

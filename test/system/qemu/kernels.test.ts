@@ -4,6 +4,7 @@ import type { Machines } from "../../support/kernel/guest-lab.ts";
 import { nodeLocalDnsCases } from "../../support/kernel/node-local-dns-cases.ts";
 import { ownEndpointCases } from "../../support/kernel/own-endpoint-cases.ts";
 import { bridgePortCases } from "./cases/bridge-ports.ts";
+import { deadlineCases } from "./cases/deadlines.ts";
 import { ipvsCases } from "./cases/ipvs.ts";
 import { layoutCases } from "./cases/layouts.ts";
 import { resetCases } from "./cases/resets.ts";
@@ -32,6 +33,8 @@ describe.each(DEBIAN_KERNELS)("Linux %s of %s", (version, release) => {
   afterAll(() => vm?.[Symbol.asyncDispose]());
 
   describe("layouts", () => layoutCases(() => vm));
+
+  describe("deadlines", () => deadlineCases(() => vm));
 
   describe.each(Object.entries(LAB_CASES))("%s", (name, cases) => {
     let lab: Machines;

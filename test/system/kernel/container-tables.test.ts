@@ -243,6 +243,13 @@ kernelSuite("the tables of a host with containers", () => {
     );
     await expectCalls([byFriend, hairpin], [byStranger]);
     await withRules(
+      withOrdered(enforced([]), [
+        ["in", "ordinary", "allow", "tcp/80", [`${FRIEND6}/128`], { expiresUnixS: 4_000_000_000 }],
+        ["in", "ordinary", "allow", "tcp/80", EVERYBODY, { expiresUnixS: 1_000_000_000 }],
+      ]),
+    );
+    await expectCalls([byFriend], [byStranger]);
+    await withRules(
       withOrdered(enforced([{ to: "tcp 8080", from: EVERYBODY }]), [
         ["in", "ordinary", "allow", "tcp/80", EVERYBODY, { interfaces: ["eth0"] }],
       ]),

@@ -258,3 +258,28 @@ it("leads to the same rules as a compilation from scratch, over any series of ch
   await fc.assert(property, { numRuns: 100 });
   expect(Math.min(seen.compiled, seen.inPlace)).toBeGreaterThan(20);
 }, 120_000);
+
+describe("a rule that expires", () => {
+  const table = (expiresUnixS: number, peers: string[]) =>
+    guests(
+      [1, 2, 3, 4].map((port) =>
+        body([
+          [ALLOW, 80, peers, "in", { expiresUnixS }],
+          [ALLOW, port, [C]],
+        ]),
+      ),
+    );
+
+  it("changes its peers in place", () => {
+    expect(steps(table(100, [A]), table(100, [A, B]))).toEqual([
+      "add element s0_hosts4 { 10.9.0.2 }",
+    ]);
+  });
+
+  it("gets a new deadline into its shared chain and into the timers", () => {
+    const { deadlines, chains } = plan(table(200, [A]), compile(table(100, [A]))).table;
+    expect([...deadlines.keys()]).toEqual(["allow_timers 200"]);
+    const matches = chains.flatMap(({ rules }) => rules.join().match(/meta time < \d+/g) ?? []);
+    expect(new Set(matches)).toEqual(new Set(["meta time < 200"]));
+  });
+});

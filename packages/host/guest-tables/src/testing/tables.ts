@@ -21,7 +21,12 @@ export type Rule = readonly [
   port: number | readonly number[],
   peers: readonly string[],
   to?: "in" | "out",
-  more?: { readonly tier?: RuleTier; readonly prefix?: string; readonly domains?: string[] },
+  more?: {
+    readonly tier?: RuleTier;
+    readonly prefix?: string;
+    readonly domains?: string[];
+    readonly expiresUnixS?: number;
+  },
 ];
 
 export function body(
@@ -43,6 +48,7 @@ export function body(
     order: at + 1,
     action,
     domains: more?.domains ?? [],
+    expiresUnixS: more?.expiresUnixS ?? 0,
   }));
   const policy = canonical(create(WorkloadPolicySchema, { version: 1n, mode, orderedRules }));
   return guestBody(policy);

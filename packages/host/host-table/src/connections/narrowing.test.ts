@@ -1,5 +1,5 @@
 import { create } from "@bufbuild/protobuf";
-import { canonical } from "@ringwall/rendered";
+import { canonical, policyAt } from "@ringwall/rendered";
 import {
   EnforcementMode,
   Protocol,
@@ -72,4 +72,12 @@ it.each([
 it("takes neither a peer's expiry nor its return for a narrowing", () => {
   expect(narrows(policy(BOTH), policy(EXPIRED))).toBe(false);
   expect(narrows(policy(EXPIRED), policy(BOTH))).toBe(false);
+});
+
+it("takes a rule's end for a narrowing, but neither a new deadline nor an ended rule's removal", () => {
+  const until = (expiresUnixS) => policy(ordered(ALLOW, [A], { expiresUnixS }));
+  const ended = policyAt(until(100), { earliestMs: 100_000, latestMs: 100_000 });
+  expect(narrows(until(100), ended)).toBe(true);
+  expect(narrows(until(200), until(100))).toBe(false);
+  expect(narrows(ended, policy({}))).toBe(false);
 });

@@ -1,5 +1,12 @@
 import { create } from "@bufbuild/protobuf";
-import { FlowVerdict, Protocol, RuleDirection, WorkloadPolicySchema } from "@ringwall/wire";
+import {
+  FlowVerdict,
+  Protocol,
+  RuleAction,
+  RuleDirection,
+  RuleTier,
+  WorkloadPolicySchema,
+} from "@ringwall/wire";
 import { describe, expect, it } from "vitest";
 import { parseAlwaysAccept, trafficOf } from "../rules/always-accept.ts";
 import { evaluateFlows } from "./evaluate-flows.ts";
@@ -74,4 +81,18 @@ describe("evaluateFlows", () => {
     const flow = { source: "0.0.0.0", length: 0, protocol: 6, port: 443 };
     expect(evaluateFlows(policy, [], [flow])).toMatchObject([{ verdict }]);
   });
+});
+
+it("allows a flow by a rule that expires only if its last call came before the deadline", () => {
+  const [match] = POLICY.inboundRules;
+  const ordering = { action: RuleAction.ALLOW, tier: RuleTier.ORDINARY, expiresUnixS: 100 };
+  const policy = create(WorkloadPolicySchema, {
+    orderedRules: [{ ...ordering, match, direction: RuleDirection.INBOUND }],
+  });
+  const flow = { source: "10.0.0.2", length: 32, protocol: 6, port: 80 };
+  const flows = [99, 100].map((lastS) => ({ ...flow, lastS }));
+  expect(evaluateFlows(policy, [], flows)).toMatchObject([
+    { verdict: FlowVerdict.ALLOWED, ruleId: "web/tcp" },
+    { verdict: FlowVerdict.NOT_ALLOWED },
+  ]);
 });

@@ -84,7 +84,8 @@ export function compileRuleset(
   };
   const compiled = compileRuleChains(rules, layout, former);
   const routes = routeCompilerOf(options)(ownRoutes(policy));
-  const deadlines = deadlinesOf(rules);
+  const deadlines =
+    (compiled.chains === former?.ruleChains && former.deadlines) || deadlinesOf(rules);
   const denials = deniedPeers(policy);
   const fixed = fixedChains(policy.mode, layout, options);
   const bindsConnections = layout.hasInterfaces && policy.mode === EnforcementMode.ENFORCED;

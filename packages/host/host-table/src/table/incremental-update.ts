@@ -28,9 +28,9 @@ export function planIncrementalUpdate(
   options: CompileOptions,
   from: Ruleset,
 ): IncrementalUpdate | undefined {
-  const { rules, ruleChains, addressSets, named } = from;
+  const { rules, ruleChains, addressSets, named, deadlines } = from;
   const keep = new Set(addressSets.map(({ name }) => name));
-  const alike = compileRuleset(policy, options, { rules, ruleChains, keep, named });
+  const alike = compileRuleset(policy, options, { rules, ruleChains, keep, named, deadlines });
   if (isSameStructure(from, alike)) {
     const update = planUpdate(from, alike);
     if (update !== undefined && !isMostOf(update, alike)) return { ...update, ruleset: alike };

@@ -11,7 +11,8 @@ import {
   type Verdict,
 } from "@ringwall/nftables";
 import { tierName } from "@ringwall/rendered";
-import { RuleAction, RuleDirection, type RuleTier } from "@ringwall/wire";
+import { memoize, RuleAction, RuleDirection, type RuleTier } from "@ringwall/wire";
+import type { Deadlines } from "../deadlines/timers.ts";
 import { LOAD_GUARD_SETS, typedLoadGuard } from "./load-guard.ts";
 import type { NameParts } from "./name-demand.ts";
 import type { PolicyRule } from "./policy-rules.ts";
@@ -43,6 +44,8 @@ export interface PreviousCompilation {
   /** The chains of `rules`, which are reused if only peers have changed. */
   readonly ruleChains?: readonly Chain[];
   readonly named?: NameParts;
+  /** The deadlines of `rules`, which are reused together with their chains. */
+  readonly deadlines?: Deadlines;
   /**
    * Names of sets to keep even when empty, so that peers can be removed and added without changing
    * any chain. If absent, a rule keeps its sets only when its peers are unchanged.
@@ -105,9 +108,11 @@ export function compileRuleChains(
   return { chains, addressSets, rules, ruleIds };
 }
 
+const formatTime = memoize(formatTerms);
+
 /** Every path matches a rule's peers with `peerMatch`, so a set that carries the deadline ends the rule on all of them. */
 function timed(set: PeerSet, { expiresUnixS, times }: PolicyRule): PeerSet[] {
-  return expiresUnixS ? times.map((terms) => ({ ...set, time: formatTerms(terms) })) : [set];
+  return expiresUnixS ? times.map((terms) => ({ ...set, time: formatTime(terms) })) : [set];
 }
 
 function hasSameChains(before: readonly CompiledRule[], after: readonly CompiledRule[]): boolean {

@@ -16,6 +16,7 @@ export function observe(
     conditions: new Map([["host-offline", new Map(offline.map((id) => [id, "silent"]))]] as const),
     driftCounts: new Map([["web-1", 3n]]),
     rollback: { commit: "c0ffee", detail: "nobody confirmed it" },
+    endingCommits: [],
   };
   for (let nowMs = fromMs; nowMs < fromMs + 600_000; nowMs += 10_000) {
     evaluator.evaluate(state, observation, { wallMs: nowMs, monotonicMs: nowMs });

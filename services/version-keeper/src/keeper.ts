@@ -58,7 +58,7 @@ const ALERT_COUNTERS = [
 interface KeeperEnv extends ServiceEnv<Partial<KeeperOptions>> {
   /** The HTTP client for alerts. Without one, no alerts are sent. */
   readonly webhooks?: Webhooks;
-  /** Without one, quarantines and confirmations survive a restore only while this instance runs. */
+  /** Without one, what the journals record survives a restore only while this instance runs. */
   readonly journals?: JournalFolder | undefined;
 }
 
@@ -168,7 +168,17 @@ class Keeper implements ServiceReducer {
     const folder = env.journals;
     const quarantines = new QuarantineJournal(context, folder);
     const committer = new Committer({ context, blobs, admission, fleet, held, head, quarantines });
-    const recovery = new Recovery({ context, head, held, committer, quarantines, folder });
+    const recovery = new Recovery({
+      context,
+      blobs,
+      admission,
+      fleet,
+      head,
+      held,
+      committer,
+      quarantines,
+      folder,
+    });
     this.#recovery = recovery;
     const timer = new RollbackTimer(
       context,

@@ -40,6 +40,7 @@ export type FindingRule =
   | "domain"
   | "interface"
   | "expires"
+  | "grant"
   | "selector-negative"
   | "cidr"
   | "cidr-host-bits"

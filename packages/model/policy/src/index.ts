@@ -96,7 +96,17 @@ export {
   expiringRulesOf,
   isEnded,
 } from "./deadlines/deadline.ts";
-export { grantIdOf, WORKLOAD_LABEL, workloadsNamedBy } from "./deadlines/grants.ts";
+export {
+  type GrantRuleset,
+  grantIdOf,
+  grantNames,
+  grantsByPath,
+  isGrantPath,
+  isOnlyGrants,
+  lengthenedGrants,
+  WORKLOAD_LABEL,
+  workloadsNamedBy,
+} from "./deadlines/grants.ts";
 export { diffLists } from "./diff-lists.ts";
 export {
   type AssembledConfiguration,

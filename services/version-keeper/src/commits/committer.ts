@@ -6,7 +6,13 @@ import {
   readRequestedChanges,
   validateProposedChange,
 } from "@ringwall/config-tree";
-import { type Configuration, type Finding, hasErrors } from "@ringwall/policy";
+import {
+  type Configuration,
+  type Finding,
+  hasErrors,
+  isGrantPath,
+  isOnlyGrants,
+} from "@ringwall/policy";
 import { commitId, type UnconfirmedCommit } from "@ringwall/streams";
 import { type CommitRequest, type CommitResponse, fromHex, toHex } from "@ringwall/wire";
 import type { KeeperLogs } from "../context.ts";
@@ -20,6 +26,7 @@ import { checkConfirmFields, type Proposal, proposeRollback } from "./confirm/pr
 import { checkRestorable } from "./confirm/released-hosts.ts";
 import { checkRollback } from "./confirm/rollback-guard.ts";
 import { guardFindings, unchecked } from "./flow-guard.ts";
+import { guardGrants } from "./grant-guard.ts";
 import { checkGuardrailPermission } from "./guardrail-permission.ts";
 import {
   changedPaths,
@@ -125,12 +132,16 @@ export class Committer {
   }
 
   /** Like `commitOwn`, for a proposal that needs to read blobs. */
-  commitPlanned(plan: () => Task<Proposal | undefined>): Task<CommitResponse> {
-    return this.#commitExclusively((origin) => this.#attemptPlanned(plan(), origin));
+  commitPlanned(plan: () => Task<Proposal | undefined>, ignoresHold = false): Task<CommitResponse> {
+    return this.#commitExclusively((origin) => this.#attemptPlanned(plan(), ignoresHold, origin));
   }
 
-  *#attemptPlanned(planning: Task<Proposal | undefined>, origin: Origin): Task<CommitResponse> {
-    return yield* this.#attemptOwn(yield* planning, false, origin);
+  *#attemptPlanned(
+    planning: Task<Proposal | undefined>,
+    ignoresHold: boolean,
+    origin: Origin,
+  ): Task<CommitResponse> {
+    return yield* this.#attemptOwn(yield* planning, ignoresHold, origin);
   }
 
   *#attemptOwn(
@@ -258,6 +269,16 @@ export class Committer {
       if (refusal !== undefined)
         return config.head === base.head ? refusal : conflict(config, request);
     }
+    const changed = changedPaths(proposed.change);
+    let isGrant = false;
+    if (!isOwn && changed.some(isGrantPath)) {
+      const sides = [yield* readHeadDocuments(this.#deps), configuration] as const;
+      const refused = guardGrants(request, proposed.change, sides);
+      if (refused.length > 0)
+        return config.head === base.head ? rejected(refused) : conflict(config, request);
+      // A grant closes nothing, and its access would end anyway, so no guard has to protect it.
+      isGrant = request.weakens.length === 0 && isOnlyGrants(changed, sides);
+    }
     if (request.appliesFiles && !request.overwritesEdits) {
       const undone = yield* findUndoneEdits(this.#deps, proposed.change, configuration);
       if (undone.length > 0) return rejected(undone);
@@ -274,7 +295,7 @@ export class Committer {
       });
     const { weakens } = request;
     const kept =
-      isOwn || !(changesTree || weakens.length > 0)
+      isOwn || isGrant || !(changesTree || weakens.length > 0)
         ? []
         : yield* checkRollback(this.#deps, {
             change: proposed.change,
@@ -287,7 +308,7 @@ export class Committer {
       checkRestorable(this.#before(base), configuration, members, request.weakens);
     }
     // A rollback skips the flow guard: it restores a policy that was recently in force.
-    const isGuarded = sender !== undefined && changesTree && !isQuarantine;
+    const isGuarded = sender !== undefined && changesTree && !isQuarantine && !isGrant;
     const guarded = isGuarded ? yield* this.#guard(request, sender, configuration) : [];
     if (hasErrors(guarded) && request.override === "") {
       return rejected([...guarded, ...validated.warnings]);

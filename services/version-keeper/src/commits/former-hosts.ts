@@ -1,6 +1,7 @@
 /**
  * An Inventory names a host by its id, which another machine may take. So the registrar has a host's
  * Inventories removed before it frees the id. The history keeps them for a disposable host that returns.
+ * The grants that name the host end for good.
  */
 import type { Task } from "@ringwall/actor";
 import { ApiFailure } from "@ringwall/bus";
@@ -10,10 +11,13 @@ import {
   documentPath,
   enforceUntilRelease,
   findQuarantines,
+  grantsByPath,
+  isGrantPath,
   ownUnitName,
   QUARANTINE_LABEL,
   QUARANTINE_UNIT_HEADER,
   quarantineKey,
+  workloadsNamedBy,
 } from "@ringwall/policy";
 import { type CommitEntry, encodeChange, type FileEntry, layerName } from "@ringwall/streams";
 import type { ForgetHostRequest, RecallHostRequest } from "@ringwall/wire";
@@ -92,6 +96,10 @@ function* proposeForgetting(
     }
     if (changedPaths(draft.change).includes(path)) removed.push(name);
   }
+  const grants = [...grantsByPath(configuration)];
+  const naming = grants.filter(([, { spec }]) => workloadsNamedBy(spec).some((id) => ids.has(id)));
+  for (const [path, { id }] of grants)
+    if (naming.some(([, each]) => each.id === id)) draft.remove(path);
   return withChange({ ...base, forgetsMachine: machine }, draft);
 }
 
@@ -148,7 +156,8 @@ function* proposeRecall(
   const draft = new TreeDraft(deps, NO_CHANGE);
   const { puts, deletes } = forgetting.change;
   for (const key of [...puts.map((file) => file.key), ...deletes])
-    if (!written.has(pathOfKey(key))) draft.restore(key, fileAt(log, key, forgetting.sequence - 1));
+    if (!written.has(pathOfKey(key)) && !isGrantPath(pathOfKey(key)))
+      draft.restore(key, fileAt(log, key, forgetting.sequence - 1));
   // A newer Inventory of another name may have taken its place.
   return (yield* draft.isValid()) ? withChange(base, draft) : undefined;
 }

@@ -1,4 +1,5 @@
 import { create } from "@bufbuild/protobuf";
+import { isGrantPath } from "@ringwall/policy";
 import type { CommitEntry, ConfigLog } from "@ringwall/streams";
 import {
   type CommitSummary,
@@ -7,6 +8,7 @@ import {
   type Inputs,
   InputsSchema,
 } from "@ringwall/wire";
+import { pathOfKey } from "./permissions.ts";
 
 /** Returns the inputs that identify a commit. The head is given the current generation. */
 export function commitInputs(log: ConfigLog, commit: CommitEntry): Inputs {
@@ -47,5 +49,14 @@ export function commitSummary(log: ConfigLog, commit: CommitEntry): CommitSummar
     scope: commit.scope,
     isRollback: commit.restores !== undefined,
     restores: fromHex(commit.restores ?? ""),
+    isAboutDeadlines: isAboutDeadlines(commit),
   });
+}
+
+function isAboutDeadlines({ endings, change: { puts, deletes } }: CommitEntry): boolean {
+  return (
+    endings.length + puts.length + deletes.length > 0 &&
+    puts.every(({ path }) => isGrantPath(path)) &&
+    deletes.every((key) => isGrantPath(pathOfKey(key)))
+  );
 }

@@ -80,10 +80,11 @@ export class TreeReader {
     const environment = log.environment || this.#context.environment;
     const { windowMs, isStrict } = this.#context.options.guard;
     const guard = { guardMs: BigInt(windowMs), guardIsStrict: isStrict };
+    const nowUnixMs = BigInt(Math.trunc(this.#context.moment().wallMs));
     const id = toHex(request.commitId);
     const commit = id === "" ? log.head : log.commits.findLast((each) => each.id === id);
     if (commit === undefined) {
-      if (id === "") return { environment, ...guard };
+      if (id === "") return { environment, nowUnixMs, ...guard };
       throw new ApiFailure("not_found", `CONFIG has no commit ${id}`);
     }
     const files = commit === log.head ? log.tree.sorted() : yield* this.#olderFiles(log, commit);
@@ -107,6 +108,7 @@ export class TreeReader {
       counts: countPrefixes.map((prefix) => countFiles(files, prefix)),
       commit: commitSummary(log, commit),
       environment,
+      nowUnixMs,
       ledgerSha256: fromHex(commit.ledgerSha256),
       waiting: waits && { commit: commitSummary(log, waits), ...this.#describeWait() },
     };

@@ -70,7 +70,7 @@ export function* proposeRollback(
   // Read before planning, so that a commit which arrives meanwhile causes a conflict.
   const base = ownProposal(context.config.log, "").request;
   const plan = yield* planRollback(deps, commit, yield* readRollbackBase(deps));
-  const { change, left, needed, recreated, keptEnforced } = plan;
+  const { change, left, needed, recreated, endedGrants, keptEnforced } = plan;
   const note = (text: string, names: readonly string[]) =>
     names.length === 0 ? [] : [`${text}: ${abbreviate(names)}`];
   const notes = [
@@ -80,6 +80,7 @@ export function* proposeRollback(
     ...note("left as later commits wrote them", left.map(nameOfKey)),
     ...note("left because later commits need them", needed.map(nameOfKey)),
     ...note("brought back because restored files need them", recreated.map(nameOfKey)),
+    ...note("not brought back, because they are grants", endedGrants),
     ...note("enforced until released from quarantine", keptEnforced),
   ];
   const request = {

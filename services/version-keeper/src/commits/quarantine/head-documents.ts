@@ -2,6 +2,7 @@ import { type Task, yieldToMailbox } from "@ringwall/actor";
 import type { Admission, HeadTree } from "@ringwall/config-tree";
 import {
   type Configuration,
+  isGrantPath,
   PolicyTree,
   quarantineKeyOfPath,
   setsLabelsOrModes,
@@ -26,7 +27,7 @@ export function isQuarantineRuleset(path: string): boolean {
 }
 
 /**
- * Returns a configuration with at least the head's quarantines and inventory. If the head is
+ * Returns a configuration with at least the head's quarantines, grants and inventory. If the head is
  * damaged, its readable documents still count, so a repair is possible and lifts no quarantine.
  * Throws EffectFailed.
  */
@@ -39,7 +40,7 @@ export function* readHeadDocuments(deps: QuarantineDeps): Task<Configuration> {
   if (result?.kind === "admitted") return result.configuration;
   const tree = new PolicyTree();
   for (const file of files.filter(
-    ({ path }) => isQuarantineRuleset(path) || setsLabelsOrModes(path),
+    ({ path }) => isQuarantineRuleset(path) || isGrantPath(path) || setsLabelsOrModes(path),
   )) {
     const reading = yield* blobs.read(file.sha256);
     if (reading.ok) tree.put(layerName(file), file.path, new TextDecoder().decode(reading.bytes));

@@ -16,8 +16,10 @@ import {
   hasStandardRulesets,
   indexInventory,
   isEnforcedUntilRelease,
+  isGrantPath,
   isInventoryPath,
   LIMITS,
+  lengthenedGrants,
   pathOf,
   QUARANTINE_LABEL,
   quarantineKey,
@@ -37,6 +39,8 @@ import { keysOf, TreeDraft } from "./tree-draft.ts";
 export interface RollbackPlan extends RevertPlan, RollbackFit {
   /** The configuration after the rollback. Undefined if it is invalid. */
   readonly restored: Configuration | undefined;
+  /** Paths of the grants that the commit ended or shortened. They stay so. */
+  readonly endedGrants: readonly string[];
   /** Workloads that stay enforced only because they are quarantined. */
   readonly keptEnforced: readonly string[];
   /** Returns the hosts that the rollback takes out of enforced mode. */
@@ -97,6 +101,7 @@ export function* planRollback(
     yield* restoreLabelledUnits(rollback);
   }
   const fit = yield* fitRollback(base, commit, draft, foreign);
+  const endedGrants = yield* leaveEndedGrants(rollback);
   if (hasQuarantines) yield* updateLabels(rollback);
   const keptEnforced = hasQuarantines ? yield* keepEnforced(rollback) : [];
   const enforcedByQuarantine = yield* findEnforcedByQuarantine(rollback);
@@ -109,7 +114,16 @@ export function* planRollback(
     return releasedHosts(before, after, others, commit);
   };
   const restored = yield* draft.configuration();
-  return { ...fit, change: draft.change, left: draft.left, restored, keptEnforced, releases };
+  const { change, left } = draft;
+  return { ...fit, change, left, restored, endedGrants, keptEnforced, releases };
+}
+
+/** Takes out of the rollback the grants that it would bring back or extend, and returns their paths. */
+function* leaveEndedGrants({ tree, present, draft }: Rollback): Task<string[]> {
+  const restored = changedPaths(draft.change).some(isGrantPath) && (yield* draft.configuration());
+  const paths = restored ? lengthenedGrants(present, restored) : [];
+  for (const key of paths.flatMap(keysOf)) draft.restore(key, tree.get(key));
+  return paths;
 }
 
 function unitPathsOf(commits: readonly StoredChange[]): ReadonlySet<string> {

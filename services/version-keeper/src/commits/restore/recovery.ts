@@ -1,11 +1,12 @@
 /**
  * Keeps a restore from undoing what was decided after the backup. Each version-keeper records the
- * quarantines and confirmations that it reads in journals on its own disk. Whenever it has read
- * CONFIG from the start, it compares the two:
+ * quarantines, grants and confirmations that it reads in journals on its own disk. Whenever it has
+ * read CONFIG from the start, it compares the two:
  *
  * | the journals know                    | the keeper commits                          |
  * |--------------------------------------|---------------------------------------------|
  * | a quarantine that CONFIG has lost    | the same quarantine                         |
+ * | a grant was ended early or shortened | the same end                                |
  * | the waiting commit was confirmed     | a suspension of its deadline                |
  * | the waiting commit was rolled back   | its rollback                                |
  * | it was unconfirmed at the last stop  | after `ringwall restore`: its deadline stays |
@@ -21,26 +22,25 @@ import {
   type Task,
   waitForSignal,
 } from "@ringwall/actor";
-import { ApiFailure, type JournalFolder } from "@ringwall/bus";
-import type { HeadTree } from "@ringwall/config-tree";
+import { ApiFailure, type Journal, type JournalFolder } from "@ringwall/bus";
 import { findQuarantines, type Quarantine } from "@ringwall/policy";
 import { CONFIG_SIGNAL, type ConfigLog, type UnconfirmedCommit } from "@ringwall/streams";
-import type { KeeperLogs } from "../../context.ts";
 import type { HoldMonitor } from "../../held/hold-monitor.ts";
 import { abbreviate } from "../abbreviate.ts";
 import { requireStored } from "../commit-responses.ts";
 import type { Committer } from "../committer.ts";
 import { ownProposal, type Proposal } from "../confirm/proposal.ts";
+import type { QuarantineDeps } from "../quarantine/head-documents.ts";
 import { ConfirmationJournal } from "./confirmation-journal.ts";
 import { type DeadlineDecision, decideDeadline } from "./deadline-decision.ts";
+import { proposeEndingGrants } from "./end-grants.ts";
+import { GrantJournal } from "./grant-journal.ts";
 import type { QuarantineJournal } from "./quarantine-journal.ts";
 
 const SIGNAL = "recovery";
 const RETRY_MS = 2_000;
 
-interface RecoveryDeps {
-  readonly context: KeeperLogs;
-  readonly head: HeadTree;
+interface RecoveryDeps extends QuarantineDeps {
   readonly held: HoldMonitor;
   readonly committer: Committer;
   readonly quarantines: QuarantineJournal;
@@ -57,10 +57,12 @@ export function isRestored(
   return pendingAt.sequence <= restoredSequence;
 }
 
-/** Repeats lost quarantines, and decides about the deadline of a restored commit. */
+/** Repeats lost quarantines and ends of grants, and decides about the deadline of a restored commit. */
 export class Recovery {
   readonly #deps: RecoveryDeps;
   readonly #confirmations: ConfirmationJournal;
+  readonly #grants: GrantJournal;
+  readonly #journals: readonly Pick<Journal<object>, "problem" | "retryNow" | "save">[];
   /** The last log that was read to its end, and the commit that it then had waiting. */
   #found: { readonly log: ConfigLog; waiting: UnconfirmedCommit | undefined } | undefined;
   /** The id of a restored commit that this instance is about to suspend. */
@@ -72,6 +74,8 @@ export class Recovery {
   constructor(deps: RecoveryDeps) {
     this.#deps = deps;
     this.#confirmations = new ConfirmationJournal(deps.context, deps.folder);
+    this.#grants = new GrantJournal(deps.context, deps.folder);
+    this.#journals = [deps.quarantines.journal, this.#grants.journal, this.#confirmations.journal];
   }
 
   /** The commit that is rolled back at its deadline, if there is one. */
@@ -101,10 +105,9 @@ export class Recovery {
     return [...new Set(all.map(({ workload }) => workload))].sort();
   }
 
-  /** Why a restore would lose, or has lost, a quarantine or a confirmation. */
+  /** Why a restore would lose, or has lost, a quarantine, a grant's end or a confirmation. */
   get problem(): string | undefined {
-    const { quarantines } = this.#deps;
-    return this.#problem ?? quarantines.journal.problem ?? this.#confirmations.journal.problem;
+    return this.#problem ?? this.#journals.find(({ problem }) => problem !== undefined)?.problem;
   }
 
   start(): void {
@@ -124,16 +127,16 @@ export class Recovery {
       // A held control plane may be reading the streams of another one.
       const { configuration } = head;
       if (configuration && held.isClear && quarantines.record(configuration)) this.#schedule();
+      if (configuration && this.#grants.record(configuration)) this.#schedule();
     }
-    quarantines.journal.save();
-    this.#confirmations.journal.save();
+    for (const journal of this.#journals) journal.save();
   }
 
   /** Records that the waiting commit is still unconfirmed. */
   stop(): void {
     const id = this.timed?.commit.id;
     if (id !== undefined) this.#confirmations.setUnconfirmed(id, true);
-    for (const { journal } of [this.#deps.quarantines, this.#confirmations]) {
+    for (const journal of this.#journals) {
       journal.retryNow();
       journal.save();
     }
@@ -150,6 +153,11 @@ export class Recovery {
     const isRepeatable = () => head.state.kind !== "bad" && config.log.head !== undefined;
     if (isRepeatable() && this.lostQuarantines.length > 0) {
       requireStored(yield* committer.commitOwn(() => this.#proposeQuarantines(), ignoresHold));
+    }
+    // The head may be still loading, so this reads it.
+    if (isRepeatable() && this.#grants.mayBeRevived) {
+      const plan = () => proposeEndingGrants(this.#deps, this.#grants);
+      requireStored(yield* committer.commitPlanned(plan, ignoresHold));
     }
     const waiting = config.log.unconfirmed;
     if (waiting && this.#confirmations.outcomeOf(waiting.commit.id) === "rolled-back") {

@@ -108,6 +108,7 @@ export {
   type Tunnel,
   VXLAN_PORTS,
 } from "./node-network.ts";
+export { OWN_AUTHOR } from "./own-author.ts";
 export { isPodWithoutAddress } from "./pod-address.ts";
 export { formatProtocolPorts, type ProtocolPorts, parseProtocolPorts } from "./protocol-ports.ts";
 export {

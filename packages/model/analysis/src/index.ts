@@ -75,8 +75,9 @@ export {
 } from "./deadlines/rule-deadline.ts";
 export { laterVerdicts } from "./deadlines/verdict-deadline.ts";
 export { draftPolicies } from "./drafts/draft-policies.ts";
-export { draftRules, type RuleDraft } from "./drafts/draft-rules.ts";
+export { draftRules, lacksRule, type RuleDraft } from "./drafts/draft-rules.ts";
 export type { AskedConnection } from "./drafts/needed-rules.ts";
+export { adminObstacles } from "./drafts/obstacles.ts";
 export type { ConnectionQuery, TrafficQuery } from "./explain/connection-paths.ts";
 export {
   ExplainError,

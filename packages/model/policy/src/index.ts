@@ -144,6 +144,7 @@ export {
 } from "./documents/read-document.ts";
 export { rulesetDocument } from "./documents/ruleset-document.ts";
 export { rulesetText } from "./documents/ruleset-text.ts";
+export { entriesAsPorts, entryOf } from "./documents/short-ports.ts";
 export { documentCostFinding } from "./documents/yaml-cost.ts";
 export { type EntryPorts, emptyListKey, matchesNothing, portsOfEntries } from "./entry-ports.ts";
 export { peerPrefixes, subtractPrefixes } from "./except.ts";

@@ -105,6 +105,11 @@ export const COMMAND_GROUPS: Readonly<Record<string, readonly CommandEntry[]>> =
       load: async () => (await import("./commands/change/mode.ts")).modeCommand,
     },
     {
+      name: "allow",
+      summary: "allow a connection for a limited time",
+      load: async () => (await import("./commands/change/allow.ts")).allowCommand,
+    },
+    {
       name: "quarantine",
       summary: "isolate a workload from the network, or release it",
       load: async () => (await import("./commands/change/quarantine.ts")).quarantineCommand,

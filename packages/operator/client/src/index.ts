@@ -171,6 +171,13 @@ export {
   suggestRulesets,
   type WithLeftOut,
 } from "./flows/suggest-rulesets.ts";
+export { findGrants, type Grant } from "./grants/grant.ts";
+export {
+  type AuthoredGrant,
+  listGrants,
+  readGrantPlan,
+  readKeeperTime,
+} from "./grants/read-grants.ts";
 export { readClusterStatus } from "./health/cluster-status.ts";
 export { renderFacts, serviceFacts, workloadFacts } from "./health/problem-facts.ts";
 export { latestServerReport } from "./health/servers.ts";
@@ -296,4 +303,4 @@ export {
   readLiveTree,
   readTexts,
 } from "./tree/tree.ts";
-export { TreeReader } from "./tree/tree-reader.ts";
+export { readParsedFiles, TreeReader } from "./tree/tree-reader.ts";

@@ -8,7 +8,7 @@ import {
   type Restriction,
 } from "@ringwall/policy";
 import type { CommitEntry, TreeChange } from "@ringwall/streams";
-import { OWN_AUTHOR } from "./confirm/proposal.ts";
+import { OWN_AUTHOR } from "@ringwall/wire";
 import { type PermissionDeps, versionsOfChange, versionsOfCommit } from "./document-versions.ts";
 import { changedPaths } from "./permissions.ts";
 

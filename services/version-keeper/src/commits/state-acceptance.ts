@@ -15,11 +15,11 @@ import {
   ConfigRecordSchema,
   type Inputs,
   InputsSchema,
+  OWN_AUTHOR,
 } from "@ringwall/wire";
 import type { KeeperContext, KeeperLogs } from "../context.ts";
 import type { HoldMonitor } from "../held/hold-monitor.ts";
 import { highestOf } from "../highest.ts";
-import { OWN_AUTHOR } from "./confirm/proposal.ts";
 import type { Recovery } from "./restore/recovery.ts";
 import { commitInputs } from "./summaries.ts";
 

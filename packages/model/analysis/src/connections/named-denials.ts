@@ -112,10 +112,11 @@ export class NamedDenials {
     return rulesForSender(denials, sender, 4, addressGroups).length > 0 ? sender : undefined;
   }
 
-  /** True if some receiver's deny gives a guest rules of the receiver tier. */
-  concerns(id: string): boolean {
-    const isDenying = (to: string) => this.between(id, to, 4).some(namesWorkloads);
-    return this.sender(id) !== undefined && [...this.#members.keys()].some(isDenying);
+  /** Returns the receivers' rules from which a guest's rules of the receiver tier are made. */
+  rulesConcerning(id: string): PolicyRule[] {
+    if (this.sender(id) === undefined) return [];
+    const lists = Array.from(this.#members.keys(), (to) => this.between(id, to, 4));
+    return lists.flatMap((rules) => rules.slice(0, rules.findLastIndex(namesWorkloads) + 1));
   }
 
   /** Returns the deny, or undefined, for each range of the ports that the rules tell apart. */

@@ -49,7 +49,7 @@ interface Attempt {
 const ROUNDS_MAX = 6;
 
 /** True if the rules deny a connection, and it passes at most because an end is not enforced. */
-function lacksRule({ by }: ConnectionVerdict): boolean {
+export function lacksRule({ by }: ConnectionVerdict): boolean {
   return by === "none" || by === "mode" || by === "no-agent";
 }
 

@@ -27,10 +27,8 @@ export function obstaclesOf(
   verdict: ConnectionVerdict,
   needed: readonly NeededRule[],
 ): string[] {
-  const { quarantinedHost } = verdict;
   return [
-    ...(quarantinedHost === undefined ? [] : [quarantineText(quarantinedHost)]),
-    ...denyingRules(verdict, "admin").map((rule) => adminRuleText(configuration, rule)),
+    ...adminObstacles(configuration, verdict),
     ...needed.flatMap(({ workload, remote }) => {
       if (remote.addresses.length === 0)
         return `${remote.workload} has no address that a rule could match. Check that its agent runs and reports one.`;
@@ -42,6 +40,15 @@ export function obstaclesOf(
       );
       return held ? `No new rule reaches the pods while ${holdReasonOf(held)}.` : [];
     }),
+  ];
+}
+
+/** Names the quarantines and admin rules that deny a connection before any ordinary rule. */
+export function adminObstacles(configuration: Configuration, verdict: ConnectionVerdict): string[] {
+  const { quarantinedHost } = verdict;
+  return [
+    ...(quarantinedHost === undefined ? [] : [quarantineText(quarantinedHost)]),
+    ...denyingRules(verdict, "admin").map((rule) => adminRuleText(configuration, rule)),
   ];
 }
 

@@ -42,7 +42,7 @@ function refuseSharedProtocol(cursor: Cursor, pairs: readonly (readonly [string,
 }
 
 /** Returns the entry of one item, or what is wrong with it. */
-function entryOf(item: string): EntrySpec | string {
+export function entryOf(item: string): EntrySpec | string {
   // In `[8,080]`, the comma was meant to separate thousands.
   if (/^0\d/.test(item))
     return `"${item}" begins with a zero; write a port as in ${rightForm("ports")}`;

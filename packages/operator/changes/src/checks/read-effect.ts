@@ -8,6 +8,7 @@ import {
   previewFrozenAgents,
   previewLockOuts,
 } from "@ringwall/client";
+import { isGrantPath, isOnlyGrants } from "@ringwall/policy";
 
 /** What a change of the documents does to hosts, as far as it could be found out. */
 export interface EffectFacts {
@@ -36,6 +37,16 @@ export async function readEffect(
     unchecked.push({ file: "", line: 0, path: "", rule: "unchecked", message, warning: true });
     return undefined;
   });
-  const lockOuts = checksLockOuts ? await previewLockOuts(comparison) : [];
+  const mayLockOut = checksLockOuts && !(await changesOnlyGrants(comparison));
+  const lockOuts = mayLockOut ? await previewLockOuts(comparison) : [];
   return { essential, modes: { ...modes, ...agents }, lockOuts, unchecked };
+}
+
+/** Ending a grant takes away only what would end anyway. */
+async function changesOnlyGrants(comparison: Comparison): Promise<boolean> {
+  const { puts, removals } = comparison.change;
+  const paths = [...puts, ...removals].map(({ path }) => path);
+  if (!paths.some(isGrantPath)) return false;
+  const { before, after } = await comparison.documents();
+  return isOnlyGrants(paths, [before, after]);
 }

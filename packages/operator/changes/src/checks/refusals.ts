@@ -5,6 +5,7 @@ import { revertError } from "../git/reverted-commits.ts";
 import { closed, essential, frozen, lockedOut, members, unenforced } from "./effect-checks.ts";
 import type { ChangeFacts, Check, CheckOptions } from "./facts.ts";
 import {
+  declaredGrants,
   destructive,
   digest,
   drifted,
@@ -31,6 +32,7 @@ const CHECKS: readonly { readonly check: Check; readonly stopsPreview: boolean }
   listed(({ repo }) => repo?.handOvers.refusals),
   stops(({ reverts }, options) => reverts && revertError(reverts, options)),
   stops(digest),
+  listed(declaredGrants),
   listed(unchecked),
   listed(emptied),
   listed(drifted),

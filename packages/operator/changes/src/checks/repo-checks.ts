@@ -1,6 +1,8 @@
 /** The checks of a plan: that of a declared repo, or of a rollback. */
 import { abbreviateLines, count, OperatorError } from "@ringwall/basics";
+import { documentText } from "@ringwall/policy";
 import { splitKey } from "../owners/file-keys.ts";
+import { grantPathsIn } from "../repo/grant-view.ts";
 import { sequenceOf } from "../repo/last-apply.ts";
 import type { PlanResult } from "../repo/make-plan.ts";
 import { hiddenChanges, isEmptied } from "../repo/plan-effects.ts";
@@ -44,6 +46,18 @@ export const unchecked: Check = ofRepo(({ unchecked }, { undo = [] }) => {
     lines: [`commit ${sequence} by ${author} "${message}" came from Git, ${revision.slice(0, 12)}`],
     hint: `apply from a checkout with git installed, or add --undo ${sequence}`,
     data: { unchecked: { sequence, revision } },
+  });
+});
+
+/** Refuses a repo that declares a grant, which may have been ended since. */
+export const declaredGrants: Check = ofRepo(({ repo }) => {
+  const grants = grantPathsIn(repo.rendered.layers);
+  if (grants.length === 0) return undefined;
+  const message = `the repo declares ${count(grants.length, "grant")}, which only \`ringwall allow\` writes`;
+  return new OperatorError("refused", message, {
+    lines: truncateList(grants.map(documentText)),
+    hint: "remove the document, or give it another name",
+    data: { grants },
   });
 });
 

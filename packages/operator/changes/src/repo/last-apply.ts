@@ -18,7 +18,7 @@ export interface Baseline {
 /** A repo's last apply, and what has happened since. */
 export interface LastApply extends Baseline {
   readonly commit: CommitSummary;
-  /** Later commits, newest first. */
+  /** Later commits, newest first, without those about grants and deadlines. */
   readonly since: readonly CommitSummary[];
   /** Keys of the files that are as a later rollback left them. */
   readonly rolledBack: ReadonlySet<string>;
@@ -81,7 +81,8 @@ export async function readLastApply(
     contents.set(content.sha256, content);
     files.set(key, content.sha256);
   }
-  return { commit, since, rolledBack, formerlyOwned, files, read };
+  const shown = since.filter(({ isAboutDeadlines }) => !isAboutDeadlines);
+  return { commit, since: shown, rolledBack, formerlyOwned, files, read };
 }
 
 /** A snapshot has only some contents. A missing blob is the only refusal of the call. */

@@ -20,6 +20,7 @@ import { DataDirectoryReader } from "@ringwall/declared/fs";
 import { type CommitSummary, toHex } from "@ringwall/wire";
 import type { ChangeContext } from "../context.ts";
 import { asOperatorError } from "./failure.ts";
+import { withoutGrants } from "./grant-view.ts";
 import { readContents } from "./read-contents.ts";
 
 /** A profile and, for Ignition, the data directory that holds its live configuration. */
@@ -44,7 +45,7 @@ export interface LiveSnapshot {
 
 type Contents = ReadonlyMap<string, Content>;
 
-/** Reads a profile's live configuration. Skips fetching files whose digest is in `known`. */
+/** Reads a profile's live configuration, without the contents of grants. Skips fetching files whose digest is in `known`. */
 export async function readLive(
   context: ChangeContext,
   chosen: ChosenProfile,
@@ -54,7 +55,8 @@ export async function readLive(
   if (chosen.kind === "ringwall") {
     const operator = await context.operator();
     const config = await readConfigTree(operator);
-    return readCommit(context, config, known);
+    const files = await withoutGrants(operator, config.files);
+    return { ...(await readCommit(context, { ...config, files }, known)), config };
   }
   const progress = context.progress();
   const { dataDirectory } = chosen;

@@ -23,12 +23,13 @@ import {
   type Tree,
 } from "@ringwall/declared";
 import { documentText } from "@ringwall/policy";
-import type { CommitSummary } from "@ringwall/wire";
+import { type CommitSummary, OWN_AUTHOR } from "@ringwall/wire";
 import type { ChangeContext } from "../context.ts";
 import { readOwners } from "../owners/applied-repos.ts";
 import { Authority, foreignError, ownerFlags } from "../owners/authority.ts";
-import { changedPaths } from "../owners/file-keys.ts";
+import { changedPaths, filterTrees, splitKey } from "../owners/file-keys.ts";
 import { contentsByDigest } from "./declared-repo.ts";
+import { grantsToLeave } from "./grant-view.ts";
 import { sequenceOf } from "./last-apply.ts";
 import { commitName, readCommit } from "./live-snapshot.ts";
 
@@ -38,6 +39,8 @@ export interface RollbackTarget {
   readonly to: CommitSummary | undefined;
   /** If set, only the files that this commit changed are restored. */
   readonly undone?: CommitSummary;
+  /** The one commit that is taken back, unless `--to` names the target. Only its grants are undone. */
+  readonly own?: CommitSummary;
   /** The name of `to`. */
   readonly name: string;
   readonly message: string;
@@ -52,11 +55,13 @@ export interface RollbackPlan {
   readonly plan: Plan;
   /** The paths that differ from the target too, but that `--owner` leaves out. */
   readonly left: readonly string[];
+  /** The paths of the grants that differ from the target too, but stay as they are. */
+  readonly grants: readonly string[];
   /** Set if the plan changes another owner's documents. */
   readonly refusal: OperatorError | undefined;
 }
 
-/** Reads `--to` and `--commit`. Without either, the target is the head's parent. */
+/** Reads `--to` and `--commit`. Without either, the last commit is taken back. */
 export async function findRollbackTarget(
   operator: Operator,
   options: { readonly to?: string; readonly commit?: string },
@@ -64,20 +69,22 @@ export async function findRollbackTarget(
   if (options.commit !== undefined) {
     const { commit, parent } = await findCommit(operator, options.commit);
     const name = parent === undefined ? "the start" : commitName(parent);
-    return { to: parent, undone: commit, name, message: `undo ${commitName(commit)}` };
+    return { to: parent, undone: commit, own: commit, name, message: `undo ${commitName(commit)}` };
   }
-  const to =
+  const { to, ...last } =
     options.to === undefined
-      ? await findPrevious(operator)
-      : (await findCommit(operator, options.to)).commit;
-  return { to, name: commitName(to), message: `roll back to ${commitName(to)}` };
+      ? await findLast(operator)
+      : { to: (await findCommit(operator, options.to)).commit };
+  return { ...last, to, name: commitName(to), message: `roll back to ${commitName(to)}` };
 }
 
-async function findPrevious(operator: Operator): Promise<CommitSummary> {
-  const newest = commitsNewestFirst(operator);
-  await newest.next();
-  const { value: before } = await newest.next();
-  if (before) return before;
+/** Returns the last commit and its parent. One that only records a deadline has nothing to take back. */
+async function findLast(operator: Operator): Promise<{ own: CommitSummary; to: CommitSummary }> {
+  let own: CommitSummary | undefined;
+  for await (const commit of commitsNewestFirst(operator)) {
+    if (own !== undefined) return { own, to: commit };
+    if (!commit.isAboutDeadlines || commit.author !== OWN_AUTHOR) own = commit;
+  }
   throw new OperatorError("usage", "there is no commit before this one", {
     hint: "`ringwall history` lists them",
   });
@@ -90,17 +97,22 @@ export async function planRollback(
   named: readonly string[] | undefined,
 ): Promise<RollbackPlan> {
   const operator = await context.operator();
-  const { to, undone } = target;
+  const { to, undone, own } = target;
   const head = await readConfigTree(operator);
   const now = await readCommit(context, head, new Map());
   const known = contentsByDigest(now.live.core, now.live.environment);
   const then = to && (await readCommit(context, await readConfigTree(operator, idOf(to)), known));
   const former = then?.config?.files ?? [];
-  const written = undone && (await readConfigTree(operator, idOf(undone))).files;
-  const undonePaths = written && changedPaths(former, written);
-  const differing = [...changedPaths(former, head.files)].filter(
-    (path) => undonePaths?.has(path) ?? true,
+  const written = own && (await readConfigTree(operator, idOf(own))).files;
+  const ownPaths = written ? changedPaths(former, written) : new Set<string>();
+  const changed = [...changedPaths(former, head.files)].filter(
+    (path) => undone === undefined || ownPaths.has(path),
   );
+  const formerTrees = then?.live ?? { core: EMPTY_TREE, environment: EMPTY_TREE };
+  const grants = grantsToLeave(now.live, formerTrees, ownPaths);
+  const differing = changed.filter((path) => !grants.has(path));
+  // A grant that comes or goes after the preview must not change the plan's digest.
+  const present = filterTrees(now.live, (key) => !grants.has(splitKey(key).path));
 
   const owners = await readOwners(context, head.commit, true);
   const formerOwners = await readOwners(context, to);
@@ -120,13 +132,9 @@ export async function planRollback(
 
   const restored = plan({
     profile: RINGWALL,
-    desired: withFiles(
-      now.live,
-      then?.live ?? { core: EMPTY_TREE, environment: EMPTY_TREE },
-      paths,
-    ),
-    live: now.live,
-    ledger: { files: [...layeredTree(now.live).keys()] },
+    desired: withFiles(present, formerTrees, paths),
+    live: present,
+    ledger: { files: [...layeredTree(present).keys()] },
   });
   const foreign = authority.withoutNamed(authority.findForeign(paths, ownerOf));
   const whose = named === undefined ? "" : `, for ${named.join(", ")}`;
@@ -138,6 +146,7 @@ export async function planRollback(
       : `from ${now.name} back to ${target.name} "${to?.message}"${whose}`,
     plan: restored,
     left: differing.filter((path) => !paths.has(path)).sort(),
+    grants: changed.filter((path) => grants.has(path)).sort(),
     refusal: foreignError(foreign, ownerHint(authority.own, target)),
   };
 }

@@ -82,7 +82,20 @@ const GUESSES: Readonly<Record<string, Guesses>> = {
       (words) => ["to commit documents", "apply", ...files(words.filter(isFile))],
     ],
     ["can-i why probe ping", connection("to see whether a connection is allowed")],
-    ["allow permit open", connection("to get a draft of the rule, which you then apply")],
+    ["permit open", connection("to get a draft of the rule, which you then apply")],
+    [
+      "grant",
+      ([from = "FROM", to = "TO:PORT"]) => [
+        "to allow it for a time",
+        "allow",
+        from,
+        to,
+        "--for",
+        "2h",
+        "-m",
+        "WHY",
+      ],
+    ],
     [
       "deny block isolate",
       ([id = "WORKLOAD"]) => [

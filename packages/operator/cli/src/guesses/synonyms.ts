@@ -11,6 +11,7 @@ export const GET_SYNONYMS: Synonyms = {
   rulesets: ["ruleset", "rules"],
   "address-groups": ["address-group", "addressgroups", "addressgroup", "groups", "group"],
   "traffic-routes": ["traffic-route", "trafficroutes", "trafficroute", "routes", "route"],
+  grants: ["grant"],
   inventory: ["inventories"],
   tests: ["test", "connection-tests"],
   "alert-sinks": ["alert-sink"],
@@ -22,6 +23,7 @@ const VALUE_SYNONYMS: Readonly<Record<string, Synonyms>> = {
   apply: { core: ["base"], environment: ["overlay"] },
   delete: {
     ruleset: ["rulesets"],
+    grant: ["grants"],
     service: ["services"],
     "address-group": ["address-groups", "addressgroup"],
     "traffic-route": ["traffic-routes", "trafficroute", "route"],

@@ -129,16 +129,18 @@ function needsOf(
       clusterOutbounds(clusterRoutes, callerInbounds(labels, spec.rows)).length > 0;
     const selects = ({ scope }: Pick<ScopeLevel, "scope">) => matches(scope, labels);
     const isGuest = records[at]?.host !== "";
-    const levelOf = () => {
-      if (denials.concerns(spec?.id ?? "")) return RECEIVER_TIER_LEVEL;
-      if (resetting.has(spec?.id ?? "")) return RESET_ROUTES_LEVEL;
-      if (isRouted) return CLUSTER_ROUTES_LEVEL;
-      if (!mayBeOrdered(labels)) return 1;
-      // A cluster has thousands of pods and rulesets, so skip those that cannot freeze a guest.
-      return (isGuest ? namingScopes : scopes).find(selects)?.level ?? 1;
-    };
+    const id = spec?.id ?? "";
+    // A cluster has thousands of pods and rulesets, so skip those that cannot freeze a guest.
+    const ordered = mayBeOrdered(labels) ? (isGuest ? namingScopes : scopes) : [];
+    const received = denials.rulesConcerning(id);
+    const levels = [
+      ordered.find(selects)?.level ?? 1,
+      isRouted ? CLUSTER_ROUTES_LEVEL : 1,
+      resetting.has(id) ? RESET_ROUTES_LEVEL : 1,
+      received.length > 0 ? Math.max(RECEIVER_TIER_LEVEL, schemaLevelOfRules(received)) : 1,
+    ];
     return {
-      level: levelOf(),
+      level: Math.max(...levels),
       takesDomainNames: NAMESPACE_LABEL in labels && documents.some(selects),
     };
   });

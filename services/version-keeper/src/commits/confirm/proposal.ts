@@ -9,6 +9,7 @@ import {
   type Ending,
   fromHex,
   Layer,
+  OWN_AUTHOR,
   toHex,
 } from "@ringwall/wire";
 import { abbreviate } from "../abbreviate.ts";
@@ -17,9 +18,6 @@ import { planRollback, readRollbackBase } from "../quarantine/plan-rollback.ts";
 
 /** Maximum confirmation timeout: 7 days. */
 const MAX_CONFIRM_MS = 7 * 24 * 60 * 60 * 1_000;
-
-/** The author of the commits that the keeper makes by itself. */
-export const OWN_AUTHOR = "ringwall";
 
 /** A proposed commit. */
 export interface Proposal {

@@ -1,7 +1,14 @@
 import { OperatorError } from "@ringwall/basics";
-import { readLiveTree } from "@ringwall/client";
+import { findGrants, type LiveTree, readLiveTree, readParsedFiles } from "@ringwall/client";
 import { GATEWAY_KINDS, isGatewayKind, objectTitle } from "@ringwall/kubernetes/routes";
-import { DOCUMENT_TYPES, type DocumentKind, folderOf, isDocumentKind } from "@ringwall/policy";
+import {
+  DOCUMENT_TYPES,
+  type DocumentKind,
+  documentPath,
+  folderOf,
+  isDocumentKind,
+  isGrantPath,
+} from "@ringwall/policy";
 import { fileText } from "@ringwall/policy/paths";
 import { Argument, Command } from "commander";
 import { type CommandContext, type Session, withSession } from "../../session.ts";
@@ -37,6 +44,7 @@ const CLUSTER_KINDS: ReadonlyMap<string, string> = new Map([
 /** The subcommand that lists each document type, for error hints. */
 const LIST_COMMANDS: Readonly<Record<string, string>> = {
   ruleset: "get rulesets",
+  grant: "get grants",
   service: "get services",
   "address-group": "get address-groups",
   "traffic-route": "get traffic-routes",
@@ -53,14 +61,18 @@ export function deleteCommand(context: CommandContext): Command {
     .description(
       "Deletes documents from all layers in one commit. Fails, naming the rule, if a rule " +
         "still uses one of them.\nDelete them from your declared repo too, or the next apply " +
-        "will restore them.\nFor a Kubernetes object, --dry-run shows what `kubectl delete` would do.",
+        "will restore them.\nDeleting a grant of `ringwall allow` ends it at once.\nFor a Kubernetes object, --dry-run shows what `kubectl delete` would do.",
     )
     .addArgument(
-      new Argument("<kind>", "document kind").choices([...KINDS.keys(), ...CLUSTER_KINDS.keys()]),
+      new Argument("<kind>", "document kind").choices([
+        ...KINDS.keys(),
+        "grant",
+        ...CLUSTER_KINDS.keys(),
+      ]),
     )
     .argument(
       "<names...>",
-      "document names; <namespace>/<name> for a traffic route or Kubernetes object",
+      "document names; a grant's id; <namespace>/<name> for a traffic route or Kubernetes object",
     );
   addCommitOptions(command, {
     dryRun: "validate, and show what would be deleted, opened and closed",
@@ -98,6 +110,31 @@ async function previewDeletion(
   await previewClusterEdit(session, edit, options);
 }
 
+/** Returns the given name for each path. The name of one ruleset of a grant stands for both. */
+async function pathsToDelete(
+  session: Session,
+  { files }: LiveTree,
+  type: string,
+  names: readonly string[],
+): Promise<Map<string, string>> {
+  const isGrant = type === "grant";
+  const folder = folderOf(KINDS.get(type) ?? "Ruleset");
+  const pathOf = (name: string) => `${folder}/${name}/${type}.yaml`;
+  const mayBeGrant = isGrant || names.map(pathOf).some(isGrantPath);
+  const parsed =
+    mayBeGrant && (await readParsedFiles(await session.operator(), files, { skipsLost: true }));
+  const grants = parsed ? findGrants(parsed.configuration) : [];
+  return new Map(
+    names.flatMap((name) => {
+      const grant = grants.find(
+        ({ id, rulesets }) => rulesets.includes(name) || (isGrant && id === name),
+      );
+      const paths = grant?.rulesets.map((each) => documentPath("Ruleset", each)) ?? [pathOf(name)];
+      return paths.map((path) => [path, name] as const);
+    }),
+  );
+}
+
 async function draftDeletion(
   session: Session,
   type: string,
@@ -105,8 +142,7 @@ async function draftDeletion(
   options: DeleteOptions,
 ): Promise<Draft> {
   const tree = await readLiveTree(await session.operator());
-  const folder = folderOf(KINDS.get(type) ?? "Ruleset");
-  const paths = new Map(names.map((name) => [`${folder}/${name}/${type}.yaml`, name]));
+  const paths = await pathsToDelete(session, tree, type, names);
   const removals = tree.files.filter(({ path }) => paths.has(path));
   const missing = [...paths].filter(([path]) => !removals.some((file) => file.path === path));
   if (missing.length > 0) {

@@ -30,7 +30,8 @@ export function rollbackCommand(context: CommandContext): Command {
   const command = new Command()
     .description(
       "Previews restoring the tree of an earlier commit, or undoing one commit. With --yes or the " +
-        "plan's digest, does so in a new commit.\nHistory is kept, so you can roll back a rollback.",
+        "plan's digest, does so in a new commit.\nHistory is kept, so you can roll back a rollback. " +
+        "Grants stay as they are, except that undoing a grant's own commit can remove or shorten it.",
     )
     .option("--to <commit>", "number or id of the commit to restore (default: the previous commit)")
     .addOption(
@@ -73,7 +74,7 @@ async function draftRollback(
   options: RollbackOptions,
 ): Promise<Draft> {
   const { out } = session;
-  const { base, live, plan, title, left, refusal } = await planRollback(
+  const { base, live, plan, title, left, grants, refusal } = await planRollback(
     session,
     target,
     options.owner,
@@ -89,6 +90,7 @@ async function draftRollback(
     ...planJson(RINGWALL, plan, view),
     hidden,
     left,
+    grants,
   };
   const lines = [
     out.paint.bold(title),
@@ -99,6 +101,7 @@ async function draftRollback(
     ...(left.length === 0
       ? []
       : [`leaves ${count(left.length, "changed document")} of other owners`]),
+    ...(grants.length === 0 ? [] : ["leaves grants as they are now: see `ringwall get grants`"]),
     summaryLine(plan, options),
   ];
   const isAgreed = options.yes || options.dryRun || options.planSha256 !== undefined;

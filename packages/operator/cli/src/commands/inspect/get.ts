@@ -2,6 +2,7 @@ import { Command } from "commander";
 import type { CommandContext } from "../../session.ts";
 import { getConfigurationCommands } from "./get/configuration.ts";
 import { getEndpointsCommand } from "./get/endpoints.ts";
+import { getGrantsCommand } from "./get/grants.ts";
 import { getPolicyCommand } from "./get/policy.ts";
 import { getPortsCommand } from "./get/ports.ts";
 import { getRowsCommand } from "./get/rows.ts";
@@ -15,6 +16,7 @@ export function getCommand(context: CommandContext): Command {
   get.addCommand(getPortsCommand(context));
   get.addCommand(getRowsCommand(context));
   for (const command of getConfigurationCommands(context)) get.addCommand(command);
+  get.addCommand(getGrantsCommand(context));
   get.addCommand(getPolicyCommand(context));
   return get;
 }

@@ -117,13 +117,15 @@ export function addWaitOptions(command: Command): Command {
 }
 
 /** `--message`: the message of a commit. */
-export function messageOption(): Option {
-  return new Option("-m, --message <text>", "commit message");
+export function messageOption(description = "commit message"): Option {
+  return new Option("-m, --message <text>", description);
 }
 
 interface CommitOptionChoice {
   /** What `--dry-run` does in this command. */
   readonly dryRun?: string;
+  /** What `--message` means in this command. */
+  readonly message?: string;
   /** Options that would do nothing in this command. */
   readonly without?: readonly (
     | "--expect-closed"
@@ -136,10 +138,14 @@ interface CommitOptionChoice {
 /** Adds the options that the commands which commit have in common. */
 export function addCommitOptions(
   command: Command,
-  { dryRun = "validate and preview the connection changes", without = [] }: CommitOptionChoice = {},
+  {
+    dryRun = "validate and preview the connection changes",
+    message,
+    without = [],
+  }: CommitOptionChoice = {},
 ): Command {
   const options = [
-    messageOption(),
+    messageOption(message),
     new Option("--dry-run", dryRun),
     expectClosedOption(),
     expectFrozenOption(),

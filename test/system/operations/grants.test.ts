@@ -161,7 +161,7 @@ describe("a grant", { timeout: 240_000 }, () => {
     await plane.must(APPLY, ordinary);
     const [kept, ended] = [await allow("web-1", "db-1:80"), await allow("web-2", "db-1:80")];
     const copy = await plane.must(["get", "rulesets", `grant.${ended.id}`, "-o", "yaml"]);
-    expect(await run("pull")).toMatchObject({ code: 0 });
+    expect(await run("pull", "--yes")).toMatchObject({ code: 0 });
     repo.commit();
     expect(repo.git("ls-files").match(/grant\.\w+/g)).toEqual(["grant.0badcafe"]);
     expect(await run("apply", "--prune")).toMatchObject({ code: 0 });
@@ -180,6 +180,12 @@ describe("a grant", { timeout: 240_000 }, () => {
     );
     expect(overtaken.code, overtaken.output).toBe(0);
     expect(await ids()).toEqual([kept.id]);
+    const parent = async () => (await plane.operator.head()).inputs.commitId;
+    const brief = await allow("192.0.2.1", "db-1:80", "3s");
+    const expectedParent = await parent();
+    await untilDeleted(brief.id);
+    const late = { expectedParent, environment: "prod", message: "late", dryRun: true };
+    expect((await api(plane.bus).call("config.commit", late)).result.case).toBe("accepted");
 
     expect(await plane.ringwall(APPLY, copy)).toMatchObject(says(invalid, "is a grant"));
     repo.put(documentPath("ruleset", `grant.${ended.id}`), copy);

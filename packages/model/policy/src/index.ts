@@ -14,7 +14,7 @@ export { TreeValidator } from "./admission/tree-validator.ts";
 export { append } from "./append.ts";
 export { type AuthoredRule, authoredRules, type RuleList } from "./authored-rules.ts";
 export { fleetAddresses, privateAddresses } from "./bridges.ts";
-export { isAddress, isCidr } from "./cidr.ts";
+export { isAddress, isCidr, readCidr } from "./cidr.ts";
 export { hasDomainRules, ignoredDomainNames } from "./cluster/domain-rules.ts";
 export {
   HOST_NETWORK_LABEL,
@@ -144,7 +144,7 @@ export {
 } from "./documents/read-document.ts";
 export { rulesetDocument } from "./documents/ruleset-document.ts";
 export { rulesetText } from "./documents/ruleset-text.ts";
-export { entriesAsPorts, entryOf } from "./documents/short-ports.ts";
+export { entryOf } from "./documents/short-ports.ts";
 export { documentCostFinding } from "./documents/yaml-cost.ts";
 export { type EntryPorts, emptyListKey, matchesNothing, portsOfEntries } from "./entry-ports.ts";
 export { peerPrefixes, subtractPrefixes } from "./except.ts";

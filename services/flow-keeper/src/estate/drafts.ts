@@ -8,7 +8,7 @@ import {
 } from "@ringwall/config-tree";
 import type { Configuration } from "@ringwall/policy";
 import { ConfigReader, type FileEntry, readBlob } from "@ringwall/streams";
-import { type CommitRequest, toHex } from "@ringwall/wire";
+import type { CommitRequest } from "@ringwall/wire";
 import type { FlowContext } from "../context.ts";
 
 /** The empty configuration that applies before the first commit. */
@@ -73,8 +73,8 @@ export class Drafts {
   /** Returns the configurations before and after a draft. Throws ApiFailure and EffectFailed. */
   *beforeAndAfter(draft: CommitRequest): Task<{ before: Configuration; after: Configuration }> {
     yield* this.#reader.catchUp();
-    const { head, tree } = this.#reader.log;
-    if (toHex(draft.expectedParent) !== (head?.id ?? "")) {
+    const { tree } = this.#reader.log;
+    if (!this.#reader.log.isCurrent(draft)) {
       throw new ApiFailure("conflict", "the proposed change is not based on the latest commit");
     }
     const before = yield* this.head();

@@ -74,7 +74,8 @@ interface RollbackCause extends Pick<Proposal, "claimedAuthor" | "ignoresHold"> 
  * An attempt goes through these steps:
  * - It catches up with CONFIG, and notes the head and the last sequence as its base.
  * - It checks the environment, the expected parent and the hold. A parent that is not the head ends
- *   it with a conflict, which gives the head's author, time and message.
+ *   it with a conflict, which gives the head's author, time and message. Commits that only record
+ *   deadlines do not count.
  * - It checks the sender's permissions, the resulting tree and the guards. A dry run, or a request
  *   that changes nothing, ends here.
  * - It builds the commit and appends it, fenced on the sequence of its base.
@@ -218,7 +219,10 @@ export class Committer {
       generation: config.generation,
     };
     this.#checkEnvironment(request.environment);
-    if (toHex(request.expectedParent) !== (base.head?.id ?? "")) {
+    const isOwn = sender === undefined;
+    if (
+      isOwn ? toHex(request.expectedParent) !== (base.head?.id ?? "") : !config.isCurrent(request)
+    ) {
       context.outbox.count("ringwall_commit_conflicts_total");
       return conflict(config, request);
     }
@@ -226,7 +230,6 @@ export class Committer {
     if (held !== undefined) throw new ApiFailure("held", `the control plane is held: ${held}`);
     checkConfirmFields(config, request);
     const list = yield* readRequestedChanges(blobs, request);
-    const isOwn = sender === undefined;
     const mayQuarantine = isOwn || hasOperatorRole(context.names, sender);
     const proposed = validateProposedChange(
       list.puts,

@@ -1,5 +1,11 @@
 import { create } from "@bufbuild/protobuf";
-import type { Configuration, RulesetSpec } from "@ringwall/policy";
+import {
+  type Configuration,
+  configurationAt,
+  PROJECT_LABEL,
+  type RulesetSpec,
+  WORKLOAD_LABEL,
+} from "@ringwall/policy";
 import { WorkloadRecordSchema, WorkloadStatusSchema } from "@ringwall/wire";
 import { describe, expect, it } from "vitest";
 import { findFrozenAgents, frozenLines } from "./frozen-agents.ts";
@@ -121,5 +127,67 @@ describe("findFrozenAgents at schema level 3", () => {
       tree([], { kubernetesPolicies: [{ name: "k", scope: PLAIN.scope, domainNames }] });
     expect(findHosts(following(false), following(true))).toEqual(OLD_HOSTS);
     expect(findHosts(following(true), following(true))).toEqual({});
+  });
+});
+
+describe("findFrozenAgents at schema level 8", () => {
+  const rule = { peers: PEERS, services: ["sql"], expires: "2099-01-01T00:00Z" };
+  const records = [
+    create(WorkloadRecordSchema, {
+      id: "host",
+      keys: ["key"],
+      labels: { role: "host" },
+      addresses: ["10.0.0.1"],
+    }),
+    create(WorkloadRecordSchema, {
+      id: "guest",
+      host: "host",
+      container: { project: "app" },
+    }),
+    create(WorkloadRecordSchema, { id: "db", labels: { role: "db" }, addresses: ["10.0.0.2"] }),
+  ];
+  const frozenBy = (before: Configuration, ruleset: RulesetSpec) => {
+    const others = before.rulesets.filter(({ name }) => name !== ruleset.name);
+    const after = configurationAt({ ...before, rulesets: [...others, ruleset] }, 0);
+    return findFrozenAgents({ before, after }, records, [status("host", 7)]).frozen;
+  };
+  const grant = (id: string) => ({
+    name: "grant.0000000a",
+    scope: { [WORKLOAD_LABEL]: [id] },
+    rules: [rule],
+  });
+  const deny = {
+    peers: [{ workloads: { [PROJECT_LABEL]: ["app"] } }],
+    services: ["sql"],
+    action: "deny",
+  } as const;
+  const guard = { name: "guard", tier: "admin", scope: { role: ["db"] }, rules: [deny] } as const;
+  const DENYING = tree([guard], { inventory: [{ name: "db", workload: "db", mode: "enforced" }] });
+
+  it("names the agent of a host or guest that a grant names by id", () => {
+    expect(frozenBy(tree([]), grant("host"))).toEqual(["host"]);
+    expect(frozenBy(tree([]), grant("guest"))).toEqual(["host"]);
+    expect(frozenBy(tree([]), grant("db"))).toBeUndefined();
+  });
+
+  it("does so beside a route and beside a receiver's denial", () => {
+    const tags = { service: "shop/db" };
+    const route = {
+      name: "r",
+      sources: [{ role: "*" }],
+      destinations: [tags],
+      split: [{ weight: 1, tags }],
+    };
+    const inventory = [{ name: "calls", workload: "host", outbounds: ["shop/db"] }];
+    const routed = tree([], { routes: [{ ...route, resetConnections: true }], inventory });
+    expect(frozenBy(routed, grant("host"))).toEqual(["host"]);
+    expect(frozenBy(DENYING, grant("guest"))).toEqual(["host"]);
+  });
+
+  it("names the host of a masqueraded guest whose receiver's denial ends", () => {
+    expect(frozenBy(DENYING, guard)).toBeUndefined();
+    expect(frozenBy(DENYING, { ...guard, rules: [{ ...deny, expires: rule.expires }] })).toEqual([
+      "host",
+    ]);
   });
 });

@@ -25,6 +25,9 @@ import { type AccessText, readAccess, withinScope } from "./read-access.ts";
 
 const MAX_LISTED = 3;
 
+/** Beyond this many connections, a denial does not name the nearest rule, which is slow to find. */
+const MAX_EXPLAINED = 20;
+
 /** What somebody asks for. */
 export interface GrantRequest extends AccessText, Pick<Grant, "expiresUnixS" | "why"> {
   readonly nowMs: number;
@@ -143,7 +146,7 @@ function judgeAll(
       return [];
     }
     try {
-      const query = { ...each.query, isVerdictOnly: connections.length > MAX_LISTED };
+      const query = { ...each.query, isVerdictOnly: connections.length > MAX_EXPLAINED };
       return { ...each, verdict: connectionVerdict(configuration, model, query) };
     } catch (error) {
       if (!(error instanceof ExplainError)) throw error;
@@ -191,12 +194,18 @@ function openWarnings(afterwards: readonly Judged[]): string[] {
   return listed(lines);
 }
 
-function openReason({ by, rules, outbound, deniedBy, reason }: ConnectionVerdict): string {
+function openReason({ by, rules, outbound, deniedBy }: ConnectionVerdict): string {
   const end = `the ${deniedBy?.end ?? "destination"}`;
-  if (by === "mode") return `${end} is not enforced`;
-  if (by === "no-agent") return `${end} has no agent`;
   const [rule] = [...rules, ...(outbound?.rules ?? [])];
-  return by === "rule" && rule ? `ruleset ${rule.ruleset} allows it already` : reason;
+  const reasons: Partial<Record<ConnectionVerdict["by"], string>> = {
+    rule: rule ? `ruleset ${rule.ruleset} allows it already` : "no rule denies it",
+    mode: `${end} is not enforced`,
+    "no-agent": `${end} has no agent`,
+    fallback: "the port is open to all until a permanent rule lists it",
+    "own-host": "both ends are on one host",
+    masquerade: "the destination allows the caller's host",
+  };
+  return reasons[by] ?? `it is in the host's ${by} list`;
 }
 
 function listed(lines: readonly string[]): string[] {

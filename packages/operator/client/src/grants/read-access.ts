@@ -5,8 +5,10 @@ import {
   type Configuration,
   type EntrySpec,
   entryOf,
+  isCidr,
   type PeerSpec,
   parseNamedDestination,
+  readCidr,
   type SelectorSpec,
   WORKLOAD_LABEL,
 } from "@ringwall/policy";
@@ -35,11 +37,21 @@ export function readAccess(
 ): { readonly access: Access; readonly question: Question } {
   const text = splitDestination(given);
   const entries = readEntries(fleet.authored, text.target.trim());
+  for (const end of [text.from, text.to]) checkHostBits(end.trim());
   const [from, to] = [parseSource(fleet, text.from), parseDestination(fleet, text.to)];
   return {
     access: { from: peersOf(fleet, from), to: peersOf(fleet, to), entries },
     question: { from, to, target: undefined, ranges: rangesOfEntries(entries) },
   };
+}
+
+/** `explain` takes such a prefix for its network, but a grant may be meant for the one host. */
+function checkHostBits(text: string): void {
+  const { host, network } = isCidr(text) ? readCidr(text) : {};
+  if (host === undefined) return;
+  throw new OperatorError("usage", `"${text}" has host bits set`, {
+    hint: `write ${host} for the host, or ${network} for the whole network`,
+  });
 }
 
 /** A Service's ports are copied, so that the grant keeps nobody from changing or deleting it. */

@@ -38,8 +38,8 @@ export async function readGrantPlan(
 }
 
 /** Lists the grants that have not ended, starting with the one that ends first. Throws OperatorError. */
-export async function listGrants(operator: Operator, nowMs: number): Promise<AuthoredGrant[]> {
-  const tree = await readLiveTree(operator);
+export async function listGrants(operator: Operator): Promise<AuthoredGrant[]> {
+  const [tree, nowMs] = await Promise.all([readLiveTree(operator), readKeeperTime(operator)]);
   const { configuration } = await readParsedFiles(operator, tree.files);
   const grants = findGrants(configuration).filter(
     ({ expiresUnixS }) => expiresUnixS * 1000 > nowMs,

@@ -4,6 +4,7 @@ import {
   type AcceptState,
   type CommitPlace,
   CommitPlaceSchema,
+  type CommitRequest,
   type ConfigCommit,
   type Ending,
   type Inputs,
@@ -12,7 +13,7 @@ import {
 import { commitName } from "../inputs.ts";
 import { readConfigRecord } from "../records.ts";
 import { commitId, readChange } from "./commit-codec.ts";
-import { LiveTree, type TreeChange } from "./live-tree.ts";
+import { keyOf, LiveTree, type TreeChange } from "./live-tree.ts";
 
 /** A commit as `ConfigLog` keeps it in memory. Ids and digests are hex strings. */
 export interface CommitEntry {
@@ -110,6 +111,9 @@ export class ConfigLog {
     { readonly id: string; readonly storedUnixMs: number }
   >();
   readonly #overruled = new Set<string>();
+  /** The commits that only the ends of rules have followed, and the keys that those ends have deleted. */
+  readonly #beforeEndings = new Set<string>();
+  readonly #endedKeys = new Set<string>();
   readonly #queue: StoredRecord[] = [];
   #weakened = new Map<string, CommitPlace>();
   #unconfirmed: UnconfirmedCommit | undefined;
@@ -198,6 +202,17 @@ export class ConfigLog {
   /** Id of the commit at a sequence. */
   idAt(sequence: number): string | undefined {
     return this.#commitsBySequence.get(sequence)?.id;
+  }
+
+  /**
+   * True if a request is based on the head, apart from commits that record the ends of other rules. Those remove
+   * nothing that time had not removed, and with many grants a slow client would lose to one in every attempt.
+   */
+  isCurrent(request: Pick<CommitRequest, "expectedParent" | "puts" | "deletes">): boolean {
+    const parent = toHex(request.expectedParent);
+    if (parent === (this.#head?.id ?? "")) return true;
+    const keys = [...request.puts, ...request.deletes].map(({ layer, path }) => keyOf(layer, path));
+    return this.#beforeEndings.has(parent) && !keys.some((key) => this.#endedKeys.has(key));
   }
 
   /** When the commit at a sequence was stored, Unix milliseconds. */
@@ -310,6 +325,13 @@ export class ConfigLog {
       restores: this.#restoredBy(commit),
     };
     this.tree.apply(change);
+    if (entry.endings.length === 0) {
+      this.#beforeEndings.clear();
+      this.#endedKeys.clear();
+    } else {
+      this.#beforeEndings.add(toHex(commit.parent));
+      for (const key of change.deletes) this.#endedKeys.add(key);
+    }
     this.#head = entry;
     if (this.#retention === "commits") this.commits.push(entry);
     if (this.#retention === "commits" && entry.endings.length > 0) this.endingCommits.push(entry);

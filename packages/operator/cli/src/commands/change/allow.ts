@@ -110,7 +110,7 @@ function grantReport(
   { change: { dryRun }, commit }: Outcome,
   { grant, former, text, nowMs }: Granted,
 ): Report {
-  const { id, expiresUnixS, why } = grant;
+  const { id, expiresUnixS } = grant;
   const words = [text.from, text.to, text.target].filter(Boolean).map(quoteShellWord).join(" ");
   const head = `${dryRun ? "would allow" : "allowed"} ${accessText(grant)}`;
   return {
@@ -126,7 +126,7 @@ function grantReport(
     closing: dryRun
       ? ["nothing was written (--dry-run)"]
       : [
-          `to extend it:  ringwall allow ${words} --for TIME -m ${quoteShellWord(why)}`,
+          `to extend it:  ringwall allow ${words} --for TIME -m WHY`,
           `to end it now: ringwall delete grant ${id}`,
         ],
   };

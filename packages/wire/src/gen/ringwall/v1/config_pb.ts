@@ -715,7 +715,8 @@ export const GetBlobResponseSchema: GenMessage<GetBlobResponse> = /*@__PURE__*/
  */
 export type CommitRequest = Message<"ringwall.v1.CommitRequest"> & {
   /**
-   * Id of the head commit that the author based the change on; empty if CONFIG is empty.
+   * Id of the head commit that the author based the change on; empty if CONFIG is empty. Later
+   * commits that only record the ends of other rules cause no conflict.
    *
    * @generated from field: bytes expected_parent = 1;
    */

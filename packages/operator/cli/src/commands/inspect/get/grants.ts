@@ -1,6 +1,6 @@
-import { type AuthoredGrant, count, listGrants, readKeeperTime } from "@ringwall/client";
+import { type AuthoredGrant, count, isoTime, listGrants, timeText } from "@ringwall/client";
 import { Command } from "commander";
-import { endText, grantJson } from "../../../output/grants.ts";
+import { grantJson } from "../../../output/grants.ts";
 import { type CommandContext, type Session, withSession } from "../../../session.ts";
 
 /** `ringwall get grants`. */
@@ -15,18 +15,16 @@ export function getGrantsCommand(context: CommandContext): Command {
 
 async function list(session: Session): Promise<void> {
   const { out } = session;
-  const operator = await session.operator();
-  const nowMs = await readKeeperTime(operator);
-  const grants = await listGrants(operator, nowMs);
+  const grants = await listGrants(await session.operator());
   out.result({ grants: grants.map(grantJson) }, () => {
     if (grants.length === 0) return ["no grants; `ringwall allow` makes one"];
     const table = out.table<AuthoredGrant>(
       [
         { title: "ID", cell: ({ id }) => id },
-        { title: "FROM", cell: ({ from }) => from, flexible: true, whole: true },
-        { title: "TO", cell: ({ to }) => to, flexible: true, whole: true },
+        { title: "FROM", cell: ({ from }) => from },
+        { title: "TO", cell: ({ to }) => to },
         { title: "PORT", cell: ({ port }) => port },
-        { title: "ENDS", cell: ({ expiresUnixS }) => endText(expiresUnixS, nowMs) },
+        { title: "ENDS (UTC)", cell: ({ expiresUnixS }) => timeText(isoTime(expiresUnixS * 1000)) },
         { title: "AUTHOR", cell: ({ author }) => author },
         { title: "WHY", cell: ({ why }) => why, flexible: true },
       ],

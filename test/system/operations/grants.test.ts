@@ -17,6 +17,10 @@ const { refused, denied, invalid } = EXIT_CODES;
 const POLL = { timeout: 90_000, interval: 250 };
 const APPLY = ["apply", "-f", "-"];
 const NO_OUTBOUND = "kind: Ruleset\nname: web-out\nscope: role=web\noutbound: []\n";
+const NEEDS_GRANT = `kind: ConnectionTests
+name: needs
+tests: [{ from: { workload: web-1 }, to: { workload: db-1 }, allowed: [5432/tcp] }]
+`;
 
 let plane: ControlPlane;
 
@@ -73,7 +77,7 @@ describe("a grant", { timeout: 240_000 }, () => {
     expect(await script()).not.toContain("192.0.2.");
   });
 
-  it("is listed, extended and ended early, although its caller uses it", async () => {
+  it("is listed, extended and ended early, although a flow and a test use it", async () => {
     await plane.must(APPLY, `${rules(5433)}---\n${NO_OUTBOUND}`);
     // A clock that is ahead by less than a signature allows.
     vi.useFakeTimers({ toFake: ["Date"], now: Date.now() + 50_000, shouldAdvanceTime: true });
@@ -88,8 +92,10 @@ describe("a grant", { timeout: 240_000 }, () => {
     expect(await grants()).toEqual([listed]);
 
     await recordFlows(plane.bus);
+    await plane.must(APPLY, NEEDS_GRANT);
     await plane.must(["delete", "ruleset", `grant.${grant.id}`]);
     expect(await rulesets()).toEqual(["to-db", "to-web", "web-out"]);
+    await plane.must(["delete", "connection-tests", "needs"]);
     const ssh = await allow("192.0.2.1", "db-1:22");
     expect(await plane.ringwall(["delete", "grant", ssh.id])).toMatchObject({ code: 0 });
     await allow("web-2", "db-1:5432");

@@ -26,7 +26,7 @@ import { checkConfirmFields, type Proposal, proposeRollback } from "./confirm/pr
 import { checkRestorable } from "./confirm/released-hosts.ts";
 import { checkRollback } from "./confirm/rollback-guard.ts";
 import { guardFindings, unchecked } from "./flow-guard.ts";
-import { guardGrants } from "./grant-guard.ts";
+import { guardGrants, overrideToEnd } from "./grant-guard.ts";
 import { checkGuardrailPermission } from "./guardrail-permission.ts";
 import {
   changedPaths,
@@ -252,7 +252,9 @@ export class Committer {
     yield* checkRepoFields(blobs, request);
     const validated = yield* this.#treeCheck.validate(
       proposed,
-      isOwn ? request.message : request.override,
+      isOwn
+        ? request.message
+        : request.override || overrideToEnd(proposed.change, this.#deps.head.configuration),
       isOwn,
     );
     if (validated.kind === "rejected") return validated.response;

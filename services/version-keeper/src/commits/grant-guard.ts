@@ -26,3 +26,11 @@ export function guardGrants(
     return [{ file: put ? `${layerName(put)}/${path}` : path, path: "", rule: "grant", message }];
   });
 }
+
+/** Returns an override for a change that only ends grants. A test that needs one would fail at its deadline anyway. */
+export function overrideToEnd(change: TreeChange, head: Configuration | undefined): string {
+  const isEnd = (path: string) => head !== undefined && grantsByPath(head).has(path);
+  const isOnlyEnds =
+    change.puts.length === 0 && change.deletes.length > 0 && changedPaths(change).every(isEnd);
+  return isOnlyEnds ? "it only ends a grant" : "";
+}

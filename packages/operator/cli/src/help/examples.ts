@@ -20,6 +20,7 @@ export const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
   "get tests": [""],
   "get alert-sinks": [""],
   "get kubernetes-policies": [""],
+  "get grants": [""],
   "get policy": ["db-1"],
   status: ["--check"],
   history: ["--since 24h", "db-1 -n 5"],

@@ -1,6 +1,7 @@
 /** Decides which files a rollback restores, and whose they are. */
 import { OperatorError } from "@ringwall/basics";
 import {
+  type ConfigTree,
   commitsNewestFirst,
   count,
   findCommit,
@@ -10,6 +11,7 @@ import {
   readConfigTree,
 } from "@ringwall/client";
 import {
+  type Content,
   EMPTY_TREE,
   type Layer,
   type LiveTrees,
@@ -29,7 +31,7 @@ import { readOwners } from "../owners/applied-repos.ts";
 import { Authority, foreignError, ownerFlags } from "../owners/authority.ts";
 import { changedPaths, filterTrees, splitKey } from "../owners/file-keys.ts";
 import { contentsByDigest } from "./declared-repo.ts";
-import { grantsToLeave } from "./grant-view.ts";
+import { grantsToLeave, withoutGrants } from "./grant-view.ts";
 import { sequenceOf } from "./last-apply.ts";
 import { commitName, readCommit } from "./live-snapshot.ts";
 
@@ -99,15 +101,23 @@ export async function planRollback(
   const operator = await context.operator();
   const { to, undone, own } = target;
   const head = await readConfigTree(operator);
-  const now = await readCommit(context, head, new Map());
-  const known = contentsByDigest(now.live.core, now.live.environment);
-  const then = to && (await readCommit(context, await readConfigTree(operator, idOf(to)), known));
-  const former = then?.config?.files ?? [];
+  const older = to && (await readConfigTree(operator, idOf(to)));
+  const former = older?.files ?? [];
+  const changedSince = changedPaths(former, head.files);
+  // There can be many grants, and those that are the same in both commits need not be read.
+  const others = await withoutGrants(operator, head.files);
+  const wanted = new Set([...others.map(({ path }) => path), ...changedSince]);
+  const read = (config: ConfigTree, known: ReadonlyMap<string, Content>) =>
+    readCommit(
+      context,
+      { ...config, files: config.files.filter(({ path }) => wanted.has(path)) },
+      known,
+    );
+  const now = await read(head, new Map());
+  const then = older && (await read(older, contentsByDigest(now.live.core, now.live.environment)));
   const written = own && (await readConfigTree(operator, idOf(own))).files;
   const ownPaths = written ? changedPaths(former, written) : new Set<string>();
-  const changed = [...changedPaths(former, head.files)].filter(
-    (path) => undone === undefined || ownPaths.has(path),
-  );
+  const changed = [...changedSince].filter((path) => undone === undefined || ownPaths.has(path));
   const formerTrees = then?.live ?? { core: EMPTY_TREE, environment: EMPTY_TREE };
   const grants = grantsToLeave(now.live, formerTrees, ownPaths);
   const differing = changed.filter((path) => !grants.has(path));

@@ -109,6 +109,15 @@ export const WRITERS: Readonly<Record<string, Writer>> = {
       "waiting commit": "It is the explicit decision about that commit.",
     },
   },
+  allow: {
+    command: "allow",
+    prepare: ({ web, db }) => `${web} ${db}:80 --for 1h -m test`,
+    exempt: {
+      "recorded flow": "It only opens.",
+      "failing test": "It only opens.",
+      "waiting commit": "The rollback neither removes nor needs a grant.",
+    },
+  },
   quarantine: {
     command: "quarantine",
     prepare: ({ web }) => web,
@@ -188,6 +197,7 @@ export const HARMLESS: Readonly<Record<string, readonly string[]>> = {
     "get alert-sinks",
     "get containers",
     "get endpoints",
+    "get grants",
     "get inventory",
     "get kubernetes-policies",
     "get policy",

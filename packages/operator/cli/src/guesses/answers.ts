@@ -86,7 +86,7 @@ const GUESSES: Readonly<Record<string, Guesses>> = {
     [
       "grant",
       ([from = "FROM", to = "TO:PORT"]) => [
-        "to allow it for a time",
+        "to preview access for two hours",
         "allow",
         from,
         to,
@@ -94,6 +94,7 @@ const GUESSES: Readonly<Record<string, Guesses>> = {
         "2h",
         "-m",
         "WHY",
+        "--dry-run",
       ],
     ],
     [

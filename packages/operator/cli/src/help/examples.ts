@@ -41,7 +41,7 @@ export const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
   delete: ["ruleset reporting --dry-run --override retired"],
   label: ["web-1 team=storefront --dry-run"],
   mode: ["'role=cart env=prod' enforced --expect 1"],
-  allow: ["web-1 db-1:5432 --for 2h -m 'OPS-12: migration'"],
+  allow: ["batch-1 db-1:5432 --for 2h -m 'OPS-12: migration'"],
   quarantine: ["web-1 --allow bastion-1", "web-1 --release"],
   rollback: ["--to 12 --dry-run", "--to 12 --yes", "--commit 14 --yes"],
   confirm: ["13"],

@@ -2,8 +2,11 @@ import { type OutboundRoute, RuleTier } from "@ringwall/wire";
 import type { PolicyInput } from "./canonical.ts";
 import type { DecisionRule } from "./decide/decide.ts";
 
-/** The highest schema level that this library reads. */
-export const SCHEMA_LEVEL = 8;
+/**
+ * The highest schema level of an agent that only installs what this library reads. One that also ends rules
+ * by itself may state `DEADLINES_LEVEL`.
+ */
+export const SCHEMA_LEVEL = 7;
 
 /** The schema level of a policy with a route that takes over a ClusterIP. */
 export const CLUSTER_ROUTES_LEVEL = 4;

@@ -2,6 +2,10 @@
 import { patchSources } from "../../model/simulation/patch-sources.ts";
 
 patchSources([
-  { file: "session/encode-up.ts", find: "schemaLevel: SCHEMA_LEVEL,", replace: "schemaLevel: 1," },
+  {
+    file: "session/encode-up.ts",
+    find: "schemaLevel: DEADLINES_LEVEL,",
+    replace: "schemaLevel: 1,",
+  },
 ]);
 await import("../../../services/agent/src/main.ts");

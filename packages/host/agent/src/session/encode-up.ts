@@ -2,7 +2,7 @@ import { create, toBinary } from "@bufbuild/protobuf";
 import type { FlowWatermark } from "@ringwall/flow-recorder";
 import type { CounterReading, WouldDropReading } from "@ringwall/host-table";
 import { enforcedQuarantines } from "@ringwall/host-table";
-import { SCHEMA_LEVEL } from "@ringwall/rendered";
+import { DEADLINES_LEVEL } from "@ringwall/rendered";
 import {
   type AckStatus,
   type BodyDigest,
@@ -73,7 +73,7 @@ export function encodeHello(env: AgentEnv, parts: HelloState): Uint8Array {
     $typeName: "ringwall.v1.Hello",
     nonce: parts.nonce,
     lastSession: parts.lastSession,
-    schemaLevel: SCHEMA_LEVEL,
+    schemaLevel: DEADLINES_LEVEL,
     agentVersion: env.agentVersion,
     epoch: parts.record?.epoch ?? 0n,
     appliedVersion: parts.record?.policy.version ?? 0n,

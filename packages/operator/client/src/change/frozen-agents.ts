@@ -17,9 +17,9 @@ import {
 } from "@ringwall/policy";
 import {
   CLUSTER_ROUTES_LEVEL,
+  DEADLINES_LEVEL,
   RECEIVER_TIER_LEVEL,
   RESET_ROUTES_LEVEL,
-  SCHEMA_LEVEL,
   schemaLevelOfRules,
 } from "@ringwall/rendered/decide";
 import {
@@ -79,7 +79,7 @@ export function findFrozenAgents(
   const candidates = records.filter(({ id, host, keys, leased }) => {
     if (!hasSession(host || id)) return host !== "" || leased || keys.length > 0;
     const level = byId.get(host || id)?.schemaLevel ?? 0;
-    return level < SCHEMA_LEVEL && (host === "" || level >= GUESTS_LEVEL);
+    return level < DEADLINES_LEVEL && (host === "" || level >= GUESTS_LEVEL);
   });
   const [were, are] = [needsOf(before, candidates, records), needsOf(after, candidates, records)];
   const lists = {

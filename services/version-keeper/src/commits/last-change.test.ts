@@ -1,7 +1,7 @@
 import { keyOf } from "@ringwall/streams";
 import { Layer } from "@ringwall/wire";
 import { expect, it } from "vitest";
-import { findLastChange } from "./last-change.ts";
+import { findLastChanges } from "./last-change.ts";
 
 const { CORE, ENVIRONMENT } = Layer;
 const put = (layer: Layer, sha256: string, path = "a") => ({
@@ -22,7 +22,7 @@ it("finds the last change of the effective file, as of each commit", () => {
     [remove(ENVIRONMENT), 7],
   ] as const;
   const commits = history.map(([commit], at) => ({ ...commit, at }));
-  expect(commits.map((until) => findLastChange(commits, until, "a").next().value)).toEqual(
-    history.map(([, at]) => at && commits[at]),
-  );
+  expect(
+    commits.map((until) => findLastChanges(commits, until, ["a", "b"]).next().value.get("a")),
+  ).toEqual(history.map(([, at]) => at && commits[at]));
 });

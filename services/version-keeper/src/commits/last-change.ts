@@ -1,42 +1,40 @@
 import { type Task, yieldToMailbox } from "@ringwall/actor";
-import { firstIndex } from "@ringwall/basics";
-import { compareBytes } from "@ringwall/byte-order";
-import { type CommitEntry, keyOf, type TreeChange } from "@ringwall/streams";
+import { type CommitEntry, keyOf } from "@ringwall/streams";
 import { Layer } from "@ringwall/wire";
 
-const COMMITS_PER_STEP = 5_000;
+const CHANGES_PER_STEP = 50_000;
 
 /**
- * Returns the last of `commits`, up to `until`, that changed the content of the effective file at a
- * path. The environment layer overrides the core layer.
+ * Returns, for each path, the last of `commits` up to `until` that changed the content of its effective file.
+ * The environment layer overrides the core layer.
  */
-export function* findLastChange<Commit extends Pick<CommitEntry, "change">>(
+export function* findLastChanges<Commit extends Pick<CommitEntry, "change">>(
   commits: readonly Commit[],
   until: Commit,
-  path: string,
-): Task<Commit | undefined> {
-  const [coreKey, environmentKey] = [keyOf(Layer.CORE, path), keyOf(Layer.ENVIRONMENT, path)];
-  let core: string | undefined;
-  let environment: string | undefined;
-  let last: Commit | undefined;
-  for (const [at, commit] of commits.entries()) {
-    const before = environment ?? core;
-    core = digestAfter(commit.change, coreKey, core);
-    environment = digestAfter(commit.change, environmentKey, environment);
-    if ((environment ?? core) !== before) last = commit;
+  paths: readonly string[],
+): Task<ReadonlyMap<string, Commit>> {
+  const keysOf = (path: string) => [keyOf(Layer.ENVIRONMENT, path), keyOf(Layer.CORE, path)];
+  const wanted = new Map(paths.flatMap((path) => keysOf(path).map((key) => [key, path] as const)));
+  const digests = new Map<string, string>();
+  const effective = new Map<string, string | undefined>();
+  const last = new Map<string, Commit>();
+  let changes = 0;
+  for (const commit of paths.length === 0 ? [] : commits) {
+    const puts = commit.change.puts.filter(({ key }) => wanted.has(key));
+    const deletes = commit.change.deletes.filter((key) => wanted.has(key));
+    for (const key of deletes) digests.delete(key);
+    for (const { key, sha256 } of puts) digests.set(key, sha256);
+    for (const key of [...deletes, ...puts.map((file) => file.key)]) {
+      const path = wanted.get(key) ?? "";
+      const [environment, core] = keysOf(path).map((each) => digests.get(each));
+      if ((environment ?? core) !== effective.get(path)) last.set(path, commit);
+      effective.set(path, environment ?? core);
+    }
     if (commit === until) break;
-    if ((at + 1) % COMMITS_PER_STEP === 0) yield* yieldToMailbox();
+    changes += 10 + commit.change.puts.length + commit.change.deletes.length;
+    if (changes < CHANGES_PER_STEP) continue;
+    changes = 0;
+    yield* yieldToMailbox();
   }
   return last;
-}
-
-function digestAfter(
-  { puts, deletes }: TreeChange,
-  key: string,
-  before: string | undefined,
-): string | undefined {
-  const put = puts[firstIndex(puts, (file) => compareBytes(file.key, key) >= 0)];
-  if (put?.key === key) return put.sha256;
-  const deleted = deletes[firstIndex(deletes, (each) => compareBytes(each, key) >= 0)];
-  return deleted === key ? undefined : before;
 }

@@ -24,11 +24,12 @@ import {
   toHex,
 } from "@ringwall/wire";
 import type { KeeperLogs } from "../context.ts";
-import { findLastChange } from "./last-change.ts";
+import { findLastChanges } from "./last-change.ts";
 import { findLastApplies } from "./repo-applies.ts";
 import { commitSummary } from "./summaries.ts";
 import { findWrittenOwners } from "./written-owners.ts";
 
+const MAX_AUTHORS = 500;
 const MAX_COUNTED_PREFIXES = 16;
 const DEFAULT_FILES = 2_000;
 const DEFAULT_COMMITS = 50;
@@ -74,6 +75,8 @@ export class TreeReader {
         `count_prefixes has ${countPrefixes.length} entries; at most ${MAX_COUNTED_PREFIXES} are allowed`,
       );
     }
+    if (request.authorsOf.length > MAX_AUTHORS)
+      throw new ApiFailure("invalid", `authors_of may have at most ${MAX_AUTHORS} entries`);
     const { config } = this.#context;
     yield* config.catchUp();
     const { log } = config;
@@ -91,9 +94,10 @@ export class TreeReader {
     const parsed = request.parsedForRelease === PARSER_RELEASE ? this.#admission : undefined;
     const page = pageOf(files, request.after, request.limit || DEFAULT_FILES, parsed);
     const applies = request.withApplies ? yield* findLastApplies(this.#blobs, log, commit) : [];
-    const { lastChangeOf } = request;
-    const changed =
-      lastChangeOf === "" ? undefined : yield* findLastChange(log.commits, commit, lastChangeOf);
+    const { lastChangeOf, authorsOf } = request;
+    const paths = lastChangeOf === "" ? authorsOf : [lastChangeOf, ...authorsOf];
+    const changes = yield* findLastChanges(log.commits, commit, paths);
+    const changed = changes.get(lastChangeOf);
     const owners = request.owners && (yield* ownerPage(log, commit, request.owners));
     const waits = log.unconfirmed?.commit;
     return {
@@ -105,6 +109,10 @@ export class TreeReader {
         ledgerSha256: fromHex(apply.ledgerSha256),
       })),
       lastChange: changed && commitSummary(log, changed),
+      authors: authorsOf.map((path) => {
+        const { author = "", claimedAuthor = "" } = changes.get(path) ?? {};
+        return { author, claimedAuthor };
+      }),
       counts: countPrefixes.map((prefix) => countFiles(files, prefix)),
       commit: commitSummary(log, commit),
       environment,

@@ -1,14 +1,17 @@
 import { OperatorError } from "@ringwall/basics";
-import { readLastCommit } from "../explain/last-commit.ts";
+import { documentPath } from "@ringwall/policy";
 import { type FleetSnapshot, fleetModel, readFleet } from "../fleet/fleet.ts";
 import { tryListStatus } from "../fleet/status.ts";
+import { idOf } from "../history/commits.ts";
 import { type Operator, unwrapResponse } from "../operator.ts";
-import { mapParallel } from "../tree/blobs.ts";
+import { authorText } from "../text/author-text.ts";
 import { analysisMerger } from "../tree/cluster-policies.ts";
 import { readLiveTree } from "../tree/tree.ts";
 import { readParsedFiles } from "../tree/tree-reader.ts";
 import { findGrants, type Grant } from "./grant.ts";
 import { type GrantPlan, type GrantRequest, planGrant } from "./plan-grant.ts";
+
+const AUTHORS_PER_REQUEST = 500;
 
 /** A grant, and who last set its deadline. */
 export interface AuthoredGrant extends Grant {
@@ -44,10 +47,15 @@ export async function listGrants(operator: Operator): Promise<AuthoredGrant[]> {
   const grants = findGrants(configuration).filter(
     ({ expiresUnixS }) => expiresUnixS * 1000 > nowMs,
   );
-  const authors = new Map<Grant, string>();
-  await mapParallel(grants, async (grant) => {
-    const last = await readLastCommit(operator, tree, grant.rulesets[0] ?? "");
-    if (last.kind === "commit") authors.set(grant, last.author);
-  });
-  return grants.map((grant) => ({ ...grant, author: authors.get(grant) ?? "" }));
+  const authors: string[] = [];
+  while (tree.head !== undefined && authors.length < grants.length) {
+    const page = grants.slice(authors.length, authors.length + AUTHORS_PER_REQUEST);
+    const authorsOf = page.map(({ rulesets: [name = ""] }) => documentPath("Ruleset", name));
+    const request = { commitId: idOf(tree.head), authorsOf, limit: 1 };
+    const answer = unwrapResponse("config.tree", await operator.call("config.tree", request));
+    authors.push(
+      ...page.map((_, at) => (answer.authors[at] ? authorText(answer.authors[at]) : "")),
+    );
+  }
+  return grants.map((grant, at) => ({ ...grant, author: authors[at] ?? "" }));
 }

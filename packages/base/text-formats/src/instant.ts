@@ -14,6 +14,6 @@ export function parseInstant(text: string): Instant | undefined {
   const unixMs = Date.parse(`${day}T${clock}${hours === undefined ? "Z" : `${hours}:${minutes}`}`);
   if (day === undefined || Number.isNaN(unixMs)) return undefined;
   // `Date` reads 30 February as a day in March.
-  if (!new Date(day).toISOString().startsWith(day)) return undefined;
+  if (new Date(day).getUTCDate() !== Number(day.slice(-2))) return undefined;
   return { unixMs, hasZone: (utc ?? hours) !== undefined };
 }

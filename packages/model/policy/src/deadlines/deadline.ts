@@ -15,11 +15,14 @@ export interface EndedRule extends RuleSpec {
 }
 
 /** Returns an admitted rule's deadline in whole Unix seconds. Undefined if it never ends. */
-export function deadlineOf({ expires }: RuleSpec): number | undefined {
-  if (expires === undefined) return undefined;
-  // Admission refuses an invalid time. Without it, the rule has ended.
-  return Math.max(1, Math.floor((parseInstant(expires)?.unixMs ?? 0) / 1000));
+export function deadlineOf(rule: RuleSpec): number | undefined {
+  return rule.expires === undefined ? undefined : readDeadline(rule);
 }
+
+/** Admission refuses an invalid time. Without admission, such a rule has ended. */
+const readDeadline = memoize(({ expires = "" }: RuleSpec): number =>
+  Math.max(1, Math.floor((parseInstant(expires)?.unixMs ?? 0) / 1000)),
+);
 
 /** True for a rule of the result of `configurationAt` that no longer applies. */
 export function isEnded(rule: RuleSpec): rule is EndedRule {

@@ -1,5 +1,12 @@
 import { create } from "@bufbuild/protobuf";
-import { apply, bodyDigest, canonical, withVersion } from "@ringwall/rendered";
+import {
+  apply,
+  bodyDigest,
+  canonical,
+  DEADLINES_LEVEL,
+  SCHEMA_LEVEL,
+  withVersion,
+} from "@ringwall/rendered";
 import {
   AgentState,
   OrderedRuleSchema,
@@ -78,3 +85,17 @@ describe("an agent that is too old for ordered rules", () => {
     expect(bench.status()).toMatchObject({ state: AgentState.SYNCED, schemaLevel: 2 });
   });
 });
+
+it.each([
+  [SCHEMA_LEVEL, 0],
+  [DEADLINES_LEVEL, 1],
+])(
+  "an agent of level %d gets %d policies with an allow rule that expires",
+  (schemaLevel, count) => {
+    const rule = { ...DENY, action: RuleAction.ALLOW, expiresUnixS: 1_800_000_000 };
+    const bench = withHead();
+    step(bench, 1, 2, [A, canonical({ ...A, orderedRules: [rule] })]);
+    bench.hello("web-1", { schemaLevel });
+    expect(bench.pushes()).toHaveLength(count);
+  },
+);

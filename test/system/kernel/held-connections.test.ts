@@ -169,6 +169,29 @@ kernelSuite("held connections", () => {
     await lab?.[Symbol.asyncDispose]();
   });
 
+  it("do not stall if they were redirected before the table came, and only their dialled port is allowed", async () => {
+    const open = policyOf(EnforcementMode.VISIBILITY, []);
+    const others = Object.fromEntries(FILTERED.map((name) => [name, open]));
+    await install(others);
+    startAgent();
+    await lab.nft("node", "delete table inet ringwall; delete table inet ringwall_guests");
+    await openAll(ROUTES.filter(({ port }) => port === REDIRECTED));
+    const allowing = ["tcp", "udp"].map((each) => ({
+      to: `${each} ${REDIRECTED}`,
+      from: EVERYBODY,
+    }));
+    await install({ ...others, node: policyOf(EnforcementMode.ENFORCED, allowing) });
+    await host.settle();
+    const outcomes = await calls.try(held, ANSWER_MS);
+    expect(held.map(({ id, protocol }) => `${protocol} ${outcomes.get(id)}`).sort()).toEqual([
+      "tcp open",
+      "tcp open",
+      "udp open",
+      "udp open",
+    ]);
+    await calls.drop(held.splice(0));
+  });
+
   for (const [changes, tags] of [
     [2, "core"],
     [12, []],

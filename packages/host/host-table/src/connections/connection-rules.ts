@@ -35,6 +35,8 @@ export interface Check {
   readonly dialledPort?: number | undefined;
   /** True if a container's own rules decide after the host's admin tier. */
   readonly isLeftToGuest?: boolean;
+  /** Set if failing it means only that the kernel must track the connection again to see that it is allowed. */
+  readonly needsNewEntry?: true;
 }
 
 /** Returns the checks of a connection: none, or one for each end that the table filters. */

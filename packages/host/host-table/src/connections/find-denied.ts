@@ -17,6 +17,8 @@ export interface Denial {
   readonly filter: Filter;
   /** False if only the kernel can tell. */
   readonly isSure: boolean;
+  /** As in `Check`. */
+  readonly needsNewEntry?: boolean;
 }
 
 export interface Search {
@@ -68,7 +70,8 @@ export async function findDenied(search: Search): Promise<{ denials: Denial[]; t
     const isKept = released
       ? !released.has(each)
       : verdict === "by-name" && !deniedByName.has(each);
-    const denial = { filter: each.filter, isSure: verdict !== "unsure" };
+    const { filter, needsNewEntry = false } = each;
+    const denial = { filter, isSure: verdict !== "unsure" && !needsNewEntry, needsNewEntry };
     return isKept ? [] : (cases.get(each) ?? []).map((connection) => ({ ...denial, connection }));
   });
   return { denials, total };
@@ -87,7 +90,9 @@ export function findDeniedBothWays(
   );
   const cases = casesOf([...mirrors.keys()], rules);
   const denied = [...judge([...cases.keys()])].flatMap(([each, verdict]) =>
-    verdict === "unsure" || verdict === "session" ? [] : (cases.get(each) ?? []),
+    verdict === "unsure" || verdict === "session" || each.needsNewEntry
+      ? []
+      : (cases.get(each) ?? []),
   );
   return new Set(denied.flatMap((mirror) => mirrors.get(mirror) ?? []));
 }

@@ -105,7 +105,15 @@ function createChecker(
     const endsHere =
       isLocal(callee) || (callee === dialled && hasLabel(connection, HOST_LABELS.inbound));
     // Rules match a redirected port either way, and a published one as it was dialled.
-    if (endsHere) return [{ filter: inbound, port, dialledPort: hostPort, isLeftToGuest }];
+    const check = { filter: inbound, port, isLeftToGuest };
+    // The kernel matches the dialled port only if this table has seen the first packet.
+    const isUnseen = !hasLabel(connection, ADDRESSED) && !hasLabel(connection, HOST_LABELS.inbound);
+    if (endsHere && isUnseen && (hostPort ?? port) !== port)
+      return [
+        { ...check, dialledPort: hostPort },
+        { ...check, needsNewEntry: true },
+      ];
+    if (endsHere) return [{ ...check, dialledPort: hostPort }];
     if (hostPort === undefined || hasLabel(connection, TO_SERVICE)) return [];
     return [{ filter: inbound, port: hostPort, isLeftToGuest }];
   };

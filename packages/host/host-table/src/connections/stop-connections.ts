@@ -33,6 +33,7 @@ export async function stopConnections(
     rules,
   );
   for (const each of sure) if (isClosed(each) || skipsRules(each)) deleted.add(each.connection);
+  for (const { connection, needsNewEntry } of denials) if (needsNewEntry) deleted.add(connection);
   await conntrack.delete(entriesOf([...deleted]));
   for (const direction of DIRECTIONS) {
     const kept = denials.filter(

@@ -142,6 +142,7 @@ export function hasErrors(findings: readonly Finding[]): boolean {
 const FOR_NEW_FILES: ReadonlySet<FindingRule> = new Set([
   "cidr-host-bits",
   "event-unknown",
+  "grant",
   "ports-empty",
   "selector-size",
 ]);

@@ -1,6 +1,7 @@
 import { containsCidr } from "@ringwall/addresses";
 import { type AuthoredRule, authoredRules, type RuleList } from "../authored-rules.ts";
 import { isCidr, readCidr } from "../cidr.ts";
+import { grantIdOf, WORKLOAD_LABEL, workloadsNamedBy } from "../deadlines/grants.ts";
 import { rightForm } from "../documents/right-forms.ts";
 import { LIMITS } from "../limits.ts";
 import type { PeerSpec, RuleSpec, RulesetSpec } from "../model.ts";
@@ -35,6 +36,10 @@ export function checkRuleset(
   });
   checkTier(ruleset, prefix, note);
   checkSizes(ruleset, prefix, note);
+  if (workloadsNamedBy(ruleset).length > 0 && grantIdOf(ruleset) === undefined) {
+    const message = `a workload has the label ${WORKLOAD_LABEL} only while a grant names it; select it by another label`;
+    note(prefix, "grant", message);
+  }
   if (ruleset.rules === undefined && ruleset.outbound === undefined) {
     note(
       prefix,

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { admitTree, expiresProblem, readTree } from "../index.ts";
+import { admitTree, expiresProblem, readTree, workloadSpec } from "../index.ts";
 import { deadlineOf } from "./deadline.ts";
 
 function read(expires: string) {
@@ -45,4 +45,21 @@ describe("expires", () => {
       /write expires: 2027-03-01T17:00:00Z$/,
     );
   });
+});
+
+it.each([
+  ["grant.0000000a", []],
+  ["renamed", [{ rule: "grant" }]],
+])("only a grant may select a workload by its id: %s", (name, expected) => {
+  const rule = "{ peers: [10.0.0.1], ports: [22], expires: 2030-01-01T00:00Z }";
+  const text = `{ kind: Ruleset, name: ${name}, scope: ringwall/workload=db-1, rules: [${rule}] }`;
+  const path = `policy/ruleset/${name}/ruleset.yaml`;
+  expect(admitTree(readTree([{ layer: "core", path, text }]))).toMatchObject(expected);
+});
+
+it("a workload cannot report the label by which a grant selects another", () => {
+  const labels = { "ringwall/workload": "db-1", role: "web" };
+  const lists = { addresses: [], localAddresses: [], outbounds: [], rows: [], clusterPorts: [] };
+  const record = { id: "web-1", labels, host: "", attributes: {}, ...lists };
+  expect(workloadSpec(record).labels).toEqual({ role: "web" });
 });

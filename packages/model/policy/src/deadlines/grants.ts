@@ -77,8 +77,8 @@ export function grantIdOf(spec: RulesetSpec): string | undefined {
 
 /** Returns the ids of the workloads that a ruleset names through `WORKLOAD_LABEL`. */
 export function workloadsNamedBy(spec: RulesetSpec): string[] {
-  const peers = authoredRules(spec).flatMap(({ rule }) => rule.peers);
-  return [spec.scope, ...peers.map(({ workloads }) => workloads)].flatMap(
-    (selector) => selector?.[WORKLOAD_LABEL] ?? [],
-  );
+  const ids = [...(spec.scope[WORKLOAD_LABEL] ?? [])];
+  for (const { rule } of authoredRules(spec))
+    for (const { workloads } of rule.peers) ids.push(...(workloads?.[WORKLOAD_LABEL] ?? []));
+  return ids;
 }

@@ -12,7 +12,6 @@ import {
 import { deadlineText } from "@ringwall/rendered";
 import type { CommitEntry } from "@ringwall/streams";
 import { type Ending, EndingSchema } from "@ringwall/wire";
-import { changedPaths } from "../permissions.ts";
 
 const MAX_TEXT_LENGTH = 200;
 
@@ -46,7 +45,7 @@ function isRecorded(rule: ExpiringRule, commits: readonly CommitEntry[]): boolea
     (commit) =>
       isEarlier(commit) ||
       commit.endings.some((each) => each.id === id) ||
-      changedPaths(commit.change).includes(path),
+      commit.change.puts.some((file) => file.path === path),
   );
   if (last === undefined || isEarlier(last)) return false;
   recorded.add(rule);

@@ -86,9 +86,7 @@ async function survive(names: readonly FaultName[]): Promise<void> {
 }
 
 describe.skipIf(process.getuid?.() !== 0)("three servers", { timeout: TIMEOUT_MS }, () => {
-  it("lose no commit and deliver a quarantine while one is cut off", { tags: "core" }, () =>
-    survive(["cut off"]),
-  );
+  it("lose no commit and deliver a quarantine while one is cut off", () => survive(["cut off"]));
 
   it("lose no commit and deliver a quarantine under every fault, in random order", () =>
     survive(ALL));

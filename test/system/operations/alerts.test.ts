@@ -215,6 +215,12 @@ describe("alerts", () => {
     );
   });
 
+  it("the end of a grant fires", async () => {
+    const allow = ["allow", "192.0.2.1", "b-1:22", "--for", "8s", "--message", "OPS-12"];
+    const { grant } = JSON.parse(await until(/"grant"/, ...allow, "--no-wait", "--json"));
+    await arrival("rule-expired", "firing", new RegExp(grant.id));
+  });
+
   it("a host that cannot install its policy fires as degraded", { tags: "core" }, async () => {
     const script = await scriptOf("b-1");
     await rm(script);

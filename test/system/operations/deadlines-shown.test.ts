@@ -15,11 +15,6 @@ rules:
     ports: [5432]
     ${expires === undefined ? "" : `expires: ${expires}`}
 `;
-const GRANT = `kind: Ruleset
-name: grant.0000000a
-scope: ringwall/workload=db-1
-rules: [{ name: allow, peers: [ringwall/workload=web-1], ports: [8080], expires: ${LATER} }]
-`;
 const TESTS = `kind: ConnectionTests
 name: db
 tests: [{ from: role=web, to: db-1, allowed: [5432/tcp] }]
@@ -49,14 +44,15 @@ it("the CLI shows deadlines, and an ended rule fails no pipeline", {
   expect(await run("apply -f - --dry-run", ruleset(LATER))).toContain(
     `db/sql: until ${LATER} (was: until ${SOON})`,
   );
-  expect(await run("apply -f - --wait", GRANT)).toContain(
-    `web-1 → role=db (1) tcp/8080 until ${LATER}`,
-  );
-  expect(await run("explain web-1 db-1:8080/tcp")).toContain(`allowed until ${LATER}, then denied`);
+  expect(await run("matrix")).toContain(`until ${SOON}`);
+  const allow = "allow web-1 db-1:8080 --for 2h --message OPS-12";
+  expect(await run(`${allow} --wait`)).toMatch(/web-1 → role=db \(1\) tcp\/8080 until 20\S+Z/);
+  const [{ id }] = JSON.parse(await plane.must(["get", "grants", "--json"])).grants;
+  expect(await run("explain web-1 db-1:8080/tcp")).toMatch(/allowed until 20\S+Z, then denied/);
   expect(await run("explain web-1 db-1")).toContain(`allowed until ${SOON}, then denied`);
   expect(await run("get rulesets")).toContain(`sql (until ${SOON})`);
   expect(await run("get policy db-1")).toContain(SOON);
-  expect(await run("matrix")).toContain(`until ${SOON}`);
+  expect(await run("matrix")).toMatch(/8080\/tcp \(until 20\S+Z, then 5432\/tcp\)/);
   expect(await run("test --rules-only")).toContain(`passes only until ${SOON}`);
   for (const line of [
     "get workloads",
@@ -66,9 +62,11 @@ it("the CLI shows deadlines, and an ended rule fails no pipeline", {
   ])
     expect(await run(line)).not.toContain("ringwall/workload");
   const { version } = JSON.parse(await plane.must(["get", "policy", "db-1", "--json"])).policy;
-  await run("delete ruleset grant.0000000a --wait");
-  expect(await run("history db-1 --limit 1")).toContain("remove rule grant.0000000a/allow");
-  expect(await run(`get policy db-1 --version ${version}`)).toContain("grant.0000000a/allow");
+  await run(`delete grant ${id} --wait`);
+  expect(await run("history db-1 --limit 1")).toContain(`remove rule grant.${id}/access/tcp`);
+  expect(await run(`get policy db-1 --version ${version}`)).toContain(
+    `grant.${id}/access 8080/tcp`,
+  );
 
   const repo = join(plane.directory, "repo");
   const at = `--repo ${repo} --env prod`;

@@ -7,6 +7,7 @@ import {
   selectorSizeProblem,
   selectorTerms,
 } from "@ringwall/labels";
+import { WORKLOAD_LABEL } from "../deadlines/grants.ts";
 import { LIMITS } from "../limits.ts";
 import type { SelectorSpec } from "../model.ts";
 import type { AddFinding } from "./add-finding.ts";
@@ -60,6 +61,10 @@ export function checkLabels(
   for (const [key, value] of entries) {
     checkKey(key, `${path}[${key}]`, note);
     checkValue(value, `${path}[${key}]`, note);
+  }
+  if (WORKLOAD_LABEL in labels) {
+    const message = `the label ${WORKLOAD_LABEL} is reserved for grants; use another key`;
+    note(`${path}[${WORKLOAD_LABEL}]`, "grant", message);
   }
 }
 

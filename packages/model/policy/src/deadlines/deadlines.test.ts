@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { admitTree, expiresProblem, readTree, workloadSpec } from "../index.ts";
+import { admitTree, documentPath, expiresProblem, readTree, workloadSpec } from "../index.ts";
 import { deadlineOf } from "./deadline.ts";
 
 function read(expires: string) {
@@ -62,4 +62,14 @@ it("a workload cannot report the label by which a grant selects another", () => 
   const lists = { addresses: [], localAddresses: [], outbounds: [], rows: [], clusterPorts: [] };
   const record = { id: "web-1", labels, host: "", attributes: {}, ...lists };
   expect(workloadSpec(record).labels).toEqual({ role: "web" });
+});
+
+it.each([
+  ["Inventory", "workload: web-1"],
+  ["Inventory", "selector: role=web"],
+  ["Containers", "project: shop, hosts: role=web"],
+])("no %s with %s can give others the grants of a workload", (kind, target) => {
+  const text = `{ kind: ${kind}, name: a, ${target}, labels: { ringwall/workload: db-1 } }`;
+  const tree = readTree([{ layer: "core", path: documentPath(kind, "a"), text }]);
+  expect(admitTree(tree)).toMatchObject([{ rule: "grant" }]);
 });

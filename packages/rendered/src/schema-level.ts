@@ -25,9 +25,8 @@ export const DEADLINES_LEVEL = 8;
 
 /**
  * Returns the schema level that a reader of this policy needs: 8 with a rule that expires,
- * 7 with the receiver tier, 6 with a followed
- * route, 5 with a route that resets connections, 4 with a route for a ClusterIP, 3 with interfaces or
- * domains, 2 with other ordered rules, else 1.
+ * 7 with the receiver tier, 6 with a followed route, 5 with a route that resets connections, 4 with a route
+ * for a ClusterIP, 3 with interfaces or domains, 2 with other ordered rules, else 1.
  */
 export function schemaLevelOf(policy: PolicyInput | undefined): number {
   const ofRules = schemaLevelOfRules(policy?.orderedRules ?? []);

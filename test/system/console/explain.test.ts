@@ -181,12 +181,8 @@ describe.skipIf(NO_BROWSER !== "")("Explain and Rules", () => {
   });
 
   it("shows a grant's deadline, and lists the grant as no issue", async () => {
-    const expires = "2090-03-01T18:00:00Z";
-    const applied = await apply(`kind: Ruleset
-name: grant.0000000a
-scope: ringwall/workload=db-1
-rules: [{ peers: [ringwall/workload=batch-1], ports: [5433], expires: ${expires} }]`);
-    expect(applied.code).toBe(0);
+    const allow = ["allow", "batch-1", "db-1:5433", "--for", "2h", "--message", "OPS-12"];
+    const { expires } = (await shop.dev.read(...allow)).grant;
     await open({ view: "ask", from: "batch-1", to: "db-1", target: "5433/tcp" });
     await expect
       .poll(() => textOf(".verdict-card"), POLL)

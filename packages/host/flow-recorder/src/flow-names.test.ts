@@ -66,7 +66,7 @@ it("keeps the name of a connection that is still open on the next day", async ()
   await read(1, ["a.test"]);
   await read(1, [], [KEY], DAY_S);
   journal.recordOpenFlows([{ ...KEY, count: 1 }], MORNING_S + DAY_S);
-  expect(keysOf(journal.today)).toMatchObject([{ ...KEY, names: ["a.test"] }]);
+  expect(keysOf(journal.today)).toEqual([{ ...KEY, lastS: MORNING_S + DAY_S, names: ["a.test"] }]);
 });
 
 it("bounds a page and its parts when all names are long", async () => {

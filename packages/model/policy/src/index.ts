@@ -105,6 +105,7 @@ export {
   isOnlyGrants,
   lengthenedGrants,
   WORKLOAD_LABEL,
+  withoutGrantLabel,
   workloadsNamedBy,
 } from "./deadlines/grants.ts";
 export { diffLists } from "./diff-lists.ts";

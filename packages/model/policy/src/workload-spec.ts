@@ -14,7 +14,7 @@ import {
 import { bridgesOf } from "./bridges.ts";
 import { NODE_LABEL } from "./cluster/labels.ts";
 import { containerLabels } from "./containers/labels.ts";
-import { WORKLOAD_LABEL } from "./deadlines/grants.ts";
+import { withoutGrantLabel } from "./deadlines/grants.ts";
 import { Interner } from "./interner.ts";
 import type { CheckSpec, RowSpec, WorkloadSpec } from "./model.ts";
 
@@ -55,7 +55,11 @@ export function workloadSpec(record: WorkloadRecord): WorkloadSpec {
   const { container, namespace, outbounds } = record;
   return {
     id: record.id,
-    labels: shared(stringMaps, container ? containerLabels(container) : reportedLabels(record)),
+    // A workload must not get another's grants by reporting its id as a label.
+    labels: shared(
+      stringMaps,
+      container ? containerLabels(container) : withoutGrantLabel(record.labels),
+    ),
     // The copy drops the spare capacity of a decoded array.
     addresses: record.addresses.slice(),
     rows: rowSpecs(record),
@@ -83,13 +87,6 @@ export function workloadSpec(record: WorkloadRecord): WorkloadSpec {
     ...(record.rows.length > 0 && healthOf(record)),
     ...(record.localAddresses.length > 0 && localOf(record)),
   };
-}
-
-/** A workload must not get another's grants by reporting its id as a label. */
-function reportedLabels({ labels }: WorkloadRecord): WorkloadSpec["labels"] {
-  if (!(WORKLOAD_LABEL in labels)) return labels;
-  const { [WORKLOAD_LABEL]: _, ...others } = labels;
-  return others;
 }
 
 function localOf(record: WorkloadRecord): Pick<WorkloadSpec, "local"> {

@@ -92,7 +92,7 @@ export class AlertEvaluator {
     this.#evaluateEndings(state, endingCommits);
   }
 
-  /** A restore may have lost the commit that was reported last. Then only the latest counts as news. */
+  /** A restore may have lost the commit that was reported last. Then only the latest one is reported. */
   #evaluateEndings(state: AlertState, commits: Observation["endingCommits"]): void {
     const last = commits.at(-1);
     if (last === undefined || last.id === state.endingsCommit) return;

@@ -45,10 +45,10 @@ export function setSinks(state: AlertState, all: readonly AlertSinkSpec[]): stri
   return all.length > MAX_SINKS ? `only ${MAX_SINKS} of the ${all.length} sinks are used` : "";
 }
 
-/** Returns the names of the sinks that subscribe to an event. Nobody is paged for mere news, unless they ask. */
+/** Returns the names of the sinks that subscribe to an event. PagerDuty gets an informational one only if the sink lists it. */
 export function subscribers(state: AlertState, event: AlertEvent): string[] {
   const isDefault = (url: string) =>
-    !isNews(event) || decodeDestination(url).format !== "pagerduty";
+    !isInformational(event) || decodeDestination(url).format !== "pagerduty";
   return state.sinks
     .filter(({ events, url }) => (events.length === 0 ? isDefault(url) : events.includes(event)))
     .map(({ name }) => name);
@@ -67,15 +67,17 @@ export function dequeue(state: AlertState, queued: QueuedAlert, sink: string): v
   state.queue = state.queue.filter(({ sinks }) => sinks.length > 0);
 }
 
-/** Drops the notifications that exceed the queue's limits, and counts them by sink. Mere news goes first, then the oldest. */
+/** Drops the notifications that exceed the queue's limits, and counts them by sink. Informational ones go first, then the oldest. */
 export function trimQueue(state: AlertState, nowMs: number): void {
   const { queue } = state;
   let length = queue.reduce((sum, { body }) => sum + body.length, 0);
   for (let oldest = queue[0]; oldest !== undefined; oldest = queue[0]) {
     const isExpired = nowMs - Number(oldest.queuedUnixMs) > MAX_AGE_MS;
     if (!isExpired && queue.length <= MAX_QUEUED && length <= MAX_QUEUED_LENGTH) return;
-    const news = isExpired ? undefined : queue.find(({ body }) => isNews(eventOf(body)));
-    const dropped = news ?? oldest;
+    const informational = isExpired
+      ? undefined
+      : queue.find(({ body }) => isInformational(eventOf(body)));
+    const dropped = informational ?? oldest;
     queue.splice(queue.indexOf(dropped), 1);
     length -= dropped.body.length;
     for (const sink of state.sinks) {
@@ -88,6 +90,6 @@ function eventOf(body: string): EventName {
   return (JSON.parse(body) as NotificationBody).event;
 }
 
-function isNews(event: EventName): boolean {
+function isInformational(event: EventName): boolean {
   return event !== "test" && ALERTS[event]?.severity === "info";
 }

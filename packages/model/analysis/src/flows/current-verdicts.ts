@@ -1,4 +1,10 @@
-import { append, type Configuration, clusterHoldReason, type WorkloadSpec } from "@ringwall/policy";
+import {
+  append,
+  type Configuration,
+  clusterHoldReason,
+  type WorkloadSpec,
+  withoutGrantLabel,
+} from "@ringwall/policy";
 import { FALLBACK_RULE_ID } from "@ringwall/rendered/decide";
 import { type FlowParty, FlowVerdict } from "@ringwall/wire";
 import { bareAddress } from "../connections/address-classes.ts";
@@ -10,7 +16,6 @@ import { temporaryRuleTest } from "../deadlines/later-rules.ts";
 import type { FlowTable } from "./flow-table.ts";
 import { protocolOf, recordedPort } from "./protocol.ts";
 import { recordedFallbacks } from "./recorded-fallbacks.ts";
-import { withoutGrantLabel } from "./replicas.ts";
 import { candidatesOf, recordedCaller, type Source } from "./source.ts";
 import type { ObservedFlow } from "./stored-day.ts";
 

@@ -1,5 +1,5 @@
 import { compareBytes } from "@ringwall/byte-order";
-import { WORKLOAD_LABEL } from "@ringwall/policy";
+import { withoutGrantLabel } from "@ringwall/policy";
 import type { Labelled, Labels } from "./fleet-index.ts";
 import type { FlowTable } from "./flow-table.ts";
 import type { StoredDay } from "./stored-day.ts";
@@ -25,13 +25,6 @@ const REVISION_LABELS: ReadonlySet<string> = new Set([
 /** True for a label whose value changes with each rollout or each run of a job. */
 export function isRevisionLabel(key: string): boolean {
   return REVISION_LABELS.has(key);
-}
-
-/** Leaves out the label by which a grant selects a workload. */
-export function withoutGrantLabel(labels: Labels): Labels {
-  if (!(WORKLOAD_LABEL in labels)) return labels;
-  const { [WORKLOAD_LABEL]: _, ...others } = labels;
-  return others;
 }
 
 /** Returns the labels that last: not the one that a grant adds, nor those of a pod's revision. */

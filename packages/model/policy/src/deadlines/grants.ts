@@ -23,6 +23,15 @@ export interface GrantRuleset {
   readonly expiresUnixS: number;
 }
 
+/** Leaves out `WORKLOAD_LABEL`. Without it, the result is `labels` itself. */
+export function withoutGrantLabel(
+  labels: Readonly<Record<string, string>>,
+): Readonly<Record<string, string>> {
+  if (!(WORKLOAD_LABEL in labels)) return labels;
+  const { [WORKLOAD_LABEL]: _, ...others } = labels;
+  return others;
+}
+
 /** Returns the names of a grant's rulesets. */
 export function grantNames(id: string): { readonly inbound: string; readonly outbound: string } {
   return { inbound: `grant.${id}`, outbound: `grant.${id}.out` };

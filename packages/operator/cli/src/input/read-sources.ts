@@ -164,7 +164,7 @@ function addUnlessDuplicate(
   origins.set(key, origin);
 }
 
-/** Admission refuses these too, but has no clock with which to turn a duration into the time to write. */
+/** The control plane refuses these too, but does not turn a duration into the time to write. */
 function invalidDeadlines(document: NonNullable<DocumentResult["document"]>) {
   if (document.kind !== "Ruleset") return [];
   return authoredRules(document.spec).flatMap(({ rule: { expires }, list, position }) => {

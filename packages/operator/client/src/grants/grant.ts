@@ -43,7 +43,7 @@ export interface GrantScopes {
   readonly outbound?: SelectorSpec | undefined;
 }
 
-/** Words an access, and derives its id. The same access always gets the same one. */
+/** Formats an access as text, and derives its id. The same access always gets the same one. */
 export function nameAccess(access: Access): Pick<Grant, "id" | "from" | "to" | "port"> {
   const [from, to] = [peersText(access.from), peersText(access.to)];
   const port = formatTargets(rangesOfEntries(access.entries));

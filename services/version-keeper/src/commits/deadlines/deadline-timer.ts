@@ -74,7 +74,7 @@ export class DeadlineTimer {
         reported = "";
       } catch (error) {
         if (!(error instanceof ApiFailure || error instanceof EffectFailed)) throw error;
-        // Being held, or losing to another commit, is reported elsewhere or passes.
+        // A hold is reported elsewhere, and a conflict with another commit is temporary.
         const isNews = !["held", "unavailable"].includes(error.code) && error.message !== reported;
         if (isNews) context.outbox.log("error", `could not record a rule's end: ${error.message}`);
         reported = error.message;

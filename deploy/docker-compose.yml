@@ -123,7 +123,7 @@ services:
     <<: *service
     environment:
       <<: *environment
-      # docs/adr/0004-huge-pages-for-the-renderer.md
+      # docs/contributing/adr/0004-huge-pages-for-the-renderer.md
       GLIBC_TUNABLES: glibc.malloc.hugetlb=1
       # V8's default young generation is 16 times larger, and no faster: docs/setup/sizing.md
       NODE_OPTIONS: --max-semi-space-size=4

@@ -1,5 +1,5 @@
 // An agent that keeps one workload's policy in a file. It enforces nothing.
-// docs/reference/protocol.md describes the session.
+// docs/contributing/protocol.md describes the session.
 import { randomBytes } from "node:crypto";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

@@ -1,5 +1,5 @@
 // A client that lists workloads and commits, and makes a commit.
-// docs/reference/protocol.md describes the requests.
+// docs/contributing/protocol.md describes the requests.
 import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";

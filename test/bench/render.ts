@@ -29,7 +29,7 @@ const CHILD = fileURLToPath(new URL("./render/child.ts", import.meta.url));
 const REQUIRE =
   'import{createRequire}from"node:module";const require=createRequire(import.meta.url);';
 /**
- * The renderer's environment in deploy/. See docs/adr/0004-huge-pages-for-the-renderer.md and
+ * The renderer's environment in deploy/. See ADR 4 and
  * docs/setup/sizing.md.
  */
 const ENVIRONMENT = {

@@ -2,7 +2,7 @@
  * A host's policy holds decisions about its future guests as markers: inbound rules without peers,
  * whose ids carry the data. To an agent that ignores them, they are rules that match nothing.
  * Authored ids are UUIDs, so no ruleset can forge a marker. See
- * docs/adr/0017-markers-in-node-policies.md. The ids are:
+ * ADR 17. The ids are:
  *
  *     new-pods:open:NAMESPACE/tcp
  *     new-pods:enforced/tcp

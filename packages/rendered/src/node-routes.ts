@@ -1,6 +1,6 @@
 /**
  * A cluster's routes for all pods are in the policy of each node, and a pod's policy only names them.
- * Both are encoded as ordinary routes. See docs/adr/0050-routes-for-all-pods-belong-to-the-node.md.
+ * Both are encoded as ordinary routes. See ADR 50.
  *
  *     in the node's policy    outbound "node:NAMESPACE/SERVICE", with the ClusterIPs and their splits
  *     in a pod's policy       route "node:NAMESPACE/NAME", without them

@@ -1,6 +1,6 @@
 /**
  * The peers that many guests allow are a wide set, which their bodies only name. See
- * docs/adr/0023-wide-sets-have-no-versions.md.
+ * ADR 23.
  *
  *     in a guest's body             an allow rule whose only peer is "set:HEX"
  *     in the list of wide sets      a rule "set:HEX/tcp" with the members

@@ -60,7 +60,7 @@ describe("the documentation", () => {
 
   it("lists every page of the manual in docs/README.md", () => {
     const index = readPage("docs/README.md");
-    const manual = PAGES.filter((page) => /^docs\/(?!adr\/|README)/.test(page));
+    const manual = PAGES.filter((page) => /^docs\/(?!contributing\/adr\/|README)/.test(page));
     expect(manual.filter((page) => !index.includes(`](${relative("docs", page)})`))).toEqual([]);
   });
 

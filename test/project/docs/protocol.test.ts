@@ -15,7 +15,7 @@ import { partitionOf, signRequest } from "@ringwall/wire/node";
 import { describe, expect, it } from "vitest";
 import { readPage } from "../../support/docs/pages.ts";
 
-const PAGE = readPage("docs/reference/protocol.md");
+const PAGE = readPage("docs/contributing/protocol.md");
 
 /** Returns a reader for the lines of the block that is marked `vector=NAME`. */
 function vector(name: string): (label: string) => string {

@@ -1,6 +1,6 @@
 {{- $isHa := eq .Values.profile "ha" }}
 {{- $services := splitList " " (include "ringwall.services" .) }}
-{{- /* Memory settings: see docs/setup/sizing.md and docs/adr/0004-huge-pages-for-the-renderer.md. */}}
+{{- /* Memory settings: see docs/setup/sizing.md and docs/contributing/adr/0004-huge-pages-for-the-renderer.md. */}}
 {{- $tuning := dict
   "control-plane" (dict "NODE_OPTIONS" "--max-semi-space-size=4")
   "renderer" (dict "NODE_OPTIONS" "--max-semi-space-size=4" "GLIBC_TUNABLES" "glibc.malloc.hugetlb=1")

@@ -1,6 +1,6 @@
 /**
  * A host and its guests form a site. A guest's local address has a meaning only on its site, where it
- * stands for that guest alone. See docs/adr/0044-masqueraded-addresses-are-local.md.
+ * stands for that guest alone. See ADR 44.
  */
 import { isIpv6, prefixMatcher } from "@ringwall/addresses";
 import { isHostedPod } from "./cluster/services.ts";

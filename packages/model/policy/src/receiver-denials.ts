@@ -1,6 +1,6 @@
 /**
  * A receiver cannot tell a masqueraded guest from its host, so the guest's host applies the denials that name
- * the guest. See docs/adr/0044-masqueraded-addresses-are-local.md.
+ * the guest. See ADR 44.
  */
 import { containsCidr, isIpv6, prefixMatcher } from "@ringwall/addresses";
 import { matches } from "@ringwall/labels";

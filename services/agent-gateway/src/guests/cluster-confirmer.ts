@@ -40,7 +40,7 @@ interface ClusterLeaseState {
 /**
  * Grants and ends the lease under which a node routes ClusterIPs. Each confirmation needs a recent
  * notice that REGISTRY follows the cluster, and an `EndpointCheck` that the node follows REGISTRY.
- * See docs/adr/0037-cluster-routes-have-a-lease.md.
+ * See ADR 37.
  */
 export class ClusterConfirmer {
   readonly #deps: ClusterConfirmerDeps;

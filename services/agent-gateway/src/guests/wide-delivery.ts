@@ -1,4 +1,4 @@
-/** Decides which wide sets and inputs go with a guest's head. See docs/adr/0023-wide-sets-have-no-versions.md. */
+/** Decides which wide sets and inputs go with a guest's head. See ADR 23. */
 import { failure, type Result, success } from "@ringwall/basics";
 import type { Canonical } from "@ringwall/rendered";
 import { wideSetsOf } from "@ringwall/streams";

@@ -37,7 +37,7 @@ interface SnapshotWriterHost {
 
 /**
  * Keeps a recent snapshot in REGISTRY. It copies the stream, and not this instance's memory or the
- * previous snapshot, so that no error is carried over. See docs/adr/0059-registry-snapshots.md.
+ * previous snapshot, so that no error is carried over. See ADR 59.
  */
 export class SnapshotWriter {
   readonly #host: SnapshotWriterHost;

@@ -3,8 +3,12 @@ import { globSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 
 const MANUAL = ["README.md", "docs/**/*.md", "deploy/**/*.md"];
-const NOT_MANUAL = ["docs/adr/*", "docs/architecture.md", "**/node_modules"];
-const PROTOCOL = ["docs/reference/protocol.md", "examples/{agent,client}/*.{md,js}"];
+const NOT_MANUAL = [
+  "docs/contributing/adr/*",
+  "docs/contributing/architecture.md",
+  "**/node_modules",
+];
+const PROTOCOL = ["docs/**/protocol.md", "examples/{agent,client}/*.{md,js}"];
 
 /** Returns the entries that the docs show. Commands and flags are read from `--help`, so all stay. */
 export function keepDocumented(root: string, entries: readonly string[]): string[] {

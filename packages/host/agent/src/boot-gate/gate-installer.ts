@@ -44,7 +44,7 @@ type Survival = "untried" | "kept" | "lost";
 type Outcome = BootGateState | { readonly state: BootGateState; readonly reason: string };
 
 /**
- * Keeps the CNI plugin of docs/adr/0039-the-boot-gate.md on a node whose agent opens it. A node gets the
+ * Keeps the CNI plugin of ADR 39 on a node whose agent opens it. A node gets the
  * plugin only after its first policy, so that a first installation holds no pod that the control plane
  * needs. Stopping the installer changes nothing.
  */

@@ -1,4 +1,4 @@
-/** The time by which a host ends rules. See docs/adr/0062-rules-end-in-the-kernel.md. */
+/** The time by which a host ends rules. See ADR 62. */
 import type { Clock } from "@ringwall/actor";
 import type { DeadlineClock, TimeBounds } from "@ringwall/rendered";
 

@@ -1,6 +1,6 @@
 /**
  * Commands change dynamic sets without a transaction. Each is a UDP datagram on loopback that rules
- * execute and then drop: docs/adr/0030-dns-answers-wait-in-the-packet-queue.md.
+ * execute and then drop: ADR 30.
  */
 import { createHash } from "node:crypto";
 

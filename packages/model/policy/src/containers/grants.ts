@@ -1,6 +1,6 @@
 /**
  * A grant is a Containers document that admits a guest's project on the guest's host. See
- * docs/adr/0043-containers-are-admitted-by-project.md.
+ * ADR 43.
  */
 import { compareBytes } from "@ringwall/byte-order";
 import { matches } from "@ringwall/labels";

@@ -1,4 +1,4 @@
-/** What a configuration means at one moment. See docs/adr/0062-rules-end-in-the-kernel.md. */
+/** What a configuration means at one moment. See ADR 62. */
 import { compareBytes } from "@ringwall/byte-order";
 import { memoize } from "@ringwall/wire";
 import type { Configuration, InventorySpec, RuleSpec, RulesetSpec } from "../model.ts";

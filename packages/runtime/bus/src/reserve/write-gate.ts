@@ -1,5 +1,5 @@
 /**
- * Keeps room in the store for quarantines and revocations. See docs/adr/0035-room-for-quarantines.md.
+ * Keeps room in the store for quarantines and revocations. See ADR 35.
  *
  *     ordinary write ─▶ refused if it would use the last 5% of a limit, or the freed ballast's room
  *     urgent write ───▶ if NATS refuses it: state `wanted` ─▶ ballast deleted ─▶ written again

@@ -1,4 +1,4 @@
-/** The stored form of the fleet's history. See docs/adr/0063-the-fleet-has-a-history.md. */
+/** The stored form of the fleet's history. See ADR 63. */
 import { Buffer } from "node:buffer";
 import { zstdCompressSync, zstdDecompressSync } from "node:zlib";
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";

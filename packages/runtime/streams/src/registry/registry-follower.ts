@@ -66,7 +66,7 @@ class Read {
  * Follows REGISTRY for a projection. The stream keeps one record per key, so a reader that falls
  * behind sees gaps in the sequence. A skipped record was either replaced, and the gap closes at the
  * end of the stream, or it was a removal marker that has expired. Only if the latter is possible does
- * the follower read all keys again. See docs/adr/0014-one-registry-follower.md.
+ * the follower read all keys again. See ADR 14.
  */
 export class RegistryFollower {
   /** The OWNER records that were applied. Without payloads, only their revisions are known. */

@@ -1,6 +1,6 @@
 /**
  * The stored form of a snapshot of REGISTRY: the records that the stream held before a *start record*.
- * See docs/adr/0059-registry-snapshots.md.
+ * See ADR 59.
  */
 import { Buffer } from "node:buffer";
 import { hash } from "node:crypto";

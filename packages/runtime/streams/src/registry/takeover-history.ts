@@ -46,7 +46,7 @@ export type HistoryVerdict = "kept" | "lost" | "unread";
  * Detects references to a REGISTRY history that has since been rolled back. The referenced record
  * itself cannot be checked, because a later write may have replaced it. But registrars take over
  * their partitions after a rollback, so the last takeover before a revision identifies its history.
- * See docs/adr/0005-detecting-a-rolled-back-stream.md.
+ * See ADR 5.
  */
 export class TakeoverHistory {
   readonly #names: Names;

@@ -13,7 +13,7 @@ const TOMBSTONES = 1000;
 /**
  * The 64 logs that VERSIONS had before 0.9.0, one for each partition. Every reader merges their heads
  * until a version-keeper has stored them as the first epoch of the one log. That write changes none of
- * their records, so it can be repeated. See docs/adr/0056-one-log.md.
+ * their records, so it can be repeated. See ADR 56.
  */
 export class FormerPartitions {
   readonly #logs = new Map<string, VersionLog>();

@@ -31,7 +31,7 @@ interface DeadlineTimerDeps {
 /**
  * Makes a commit when a rule's deadline has passed. That takes the rule out of the rendered policies, deletes it
  * if it is a grant, and records its end. Hosts do not wait for it. Every instance tries, and the CONFIG fence lets
- * one succeed. See docs/adr/0062-rules-end-in-the-kernel.md.
+ * one succeed. See ADR 62.
  */
 export class DeadlineTimer {
   readonly #deps: DeadlineTimerDeps;

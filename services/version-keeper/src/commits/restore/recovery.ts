@@ -12,7 +12,7 @@
  * | it was unconfirmed at the last stop  | after `ringwall restore`: its deadline stays |
  * | nothing about it                     | after `ringwall restore`: a suspension      |
  *
- * See docs/adr/0033-journals-outside-the-store.md.
+ * See ADR 33.
  */
 import {
   EffectFailed,

@@ -252,7 +252,7 @@ export type Hello = Message<"ringwall.v1.Hello"> & {
   refusedDigests: Uint8Array[];
 
   /**
-   * Facts about the host, such as kernel, backend and always_accept. See docs/reference/protocol.md.
+   * Facts about the host, such as kernel, backend and always_accept. See docs/contributing/protocol.md.
    *
    * @generated from field: map<string, string> facts = 10;
    */

@@ -205,15 +205,16 @@ describe.skipIf(missingPrerequisites().length > 0)("host packages under systemd"
     await site.expectOpen(DENIED_PORT);
   });
 
-  it("docs/quickstart.md: a host joins from agent.env and enforces", async () => {
+  it("a host joins from agent.env and enforces", async () => {
     const token = (
       await server.run("ringwall token create --id host-1 --labels role=web 2>/dev/null")
     ).trim();
     const edit = `s/change-me/host-1/; s#^RINGWALL_JOIN=.*#RINGWALL_JOIN=${token}#`;
-    await host.run(`editor() { sed -i '${edit}' "$1"; }
-      ${documented("apt install ./ringwall-agent_*.deb")}`);
+    await host.run(`${documented("install=deb")}
+      sed -i '${edit}' /etc/ringwall/agent.env
+      systemctl enable --now ringwall-agent`);
     await server.waitFor("ringwall get workloads host-1 | grep SYNCED");
-    await server.run(documented("ringwall mode host-1 simulation"));
+    await server.run("ringwall mode host-1 simulation\nringwall mode host-1 enforced");
     await site.expectEnforced();
     await host.run("apt purge ringwall-agent; nft flush ruleset");
     await server.run("ringwall agent revoke host-1");

@@ -39,15 +39,10 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
   "compose=undo-traced-commit": COMPOSE,
   "compose=unobserve": COMPOSE,
   "npx ringwall dev": "test/release/packages runs it from the installed package",
-  "npm install --global git+file:///path/to/ringwall":
-    "test/release/packages installs from a git URL",
   "ringwall keys init KEYS --url nats://HOST:4222":
     "test/release/compatibility migrates a stored release",
   "ringwall token create --id db-1 > db-1.token":
     "test/release/compatibility joins a migrated host",
-  "npm run release": "test/release/packages makes a release, too, and installs it",
-  "apt install ./ringwall-agent_*.deb": PACKAGES,
-  "ringwall mode host-1 simulation": PACKAGES,
   "ringwall console": "runs until Ctrl-C; test/system/console starts it, and looks at every page",
   "ssh -L 4280:127.0.0.1:4280 HOST": "needs another machine",
   "console=share":

@@ -67,7 +67,7 @@ export function checkJoinable(directory: string): string {
     existsSync(admin) && keysIn(admin)().authority === keysIn(AGENT_KEYS, "agents")().authority;
   if (hasJoined() ? !isOwn() : settings.RINGWALL_JOIN) {
     throw new OperatorError("refused", "this host's agent is set up for another control plane", {
-      hint: "leave out --join, or remove that agent first: see docs/quickstart.md#5-clean-up",
+      hint: "leave out --join, or remove that agent first: see docs/setup/hosts.md#remove-the-agent",
     });
   }
   const { RINGWALL_WORKLOAD: named = "" } = settings;

@@ -59,6 +59,13 @@ rules:
     resources: ["httproutes", "grpcroutes", "tcproutes", "udproutes", "referencegrants"]
     verbs: ["list", "watch"]
   {{- end }}
+  {{- if .Values.httpRoutesByConnection }}
+  # The schema tells whether the API server keeps the port of a route's parent.
+  - apiGroups: ["apiextensions.k8s.io"]
+    resources: ["customresourcedefinitions"]
+    resourceNames: ["httproutes.gateway.networking.k8s.io"]
+    verbs: ["list", "watch"]
+  {{- end }}
   {{- if include "ringwall.startupTaint" . }}
   - apiGroups: [""]
     resources: ["nodes"]

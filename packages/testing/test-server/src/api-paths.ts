@@ -6,6 +6,7 @@ export const KINDS: Readonly<Record<string, string>> = {
   "/api/v1/services": "Service",
   "/apis/discovery.k8s.io/v1/endpointslices": "EndpointSlice",
   "/api/v1/nodes": "Node",
+  "/apis/apiextensions.k8s.io/v1/customresourcedefinitions": "CustomResourceDefinition",
   "/api/v1/namespaces": "Namespace",
   "/apis/networking.k8s.io/v1/networkpolicies": "NetworkPolicy",
   "/apis/policy.networking.k8s.io/v1alpha2/clusternetworkpolicies": "ClusterNetworkPolicy",

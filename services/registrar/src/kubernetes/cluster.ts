@@ -2,6 +2,7 @@ import type { CoreV1Event, KubeConfig, ObservableMiddleware } from "@kubernetes/
 import { messageOf, systemCode } from "@ringwall/basics";
 import type { PolicyReference } from "@ringwall/kubernetes/policies";
 import {
+  DEFINITION_NAME,
   GATEWAY_GROUP,
   GATEWAY_VERSIONS,
   type GatewayKind,
@@ -26,12 +27,14 @@ const PATHS = {
   TCPRoute: gatewayPath("TCPRoute"),
   UDPRoute: gatewayPath("UDPRoute"),
   ReferenceGrant: gatewayPath("ReferenceGrant"),
+  CustomResourceDefinition: "/apis/apiextensions.k8s.io/v1/customresourcedefinitions",
 } as const;
 
 export type Kind = keyof typeof PATHS;
 
 /** Limits the lists and watches of a kind. The slices of Kubernetes' own controller repeat the pods. */
-const FILTERS: Partial<Record<Kind, { readonly labelSelector: string }>> = {
+const FILTERS: Partial<Record<Kind, { labelSelector?: string; fieldSelector?: string }>> = {
+  CustomResourceDefinition: { fieldSelector: `metadata.name=${DEFINITION_NAME}` },
   EndpointSlice: {
     labelSelector: "endpointslice.kubernetes.io/managed-by!=endpointslice-controller.k8s.io",
   },

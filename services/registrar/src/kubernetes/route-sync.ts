@@ -5,7 +5,7 @@ import { asObject, type Pod } from "@ringwall/kubernetes";
 import { DEFAULT_ALLOW } from "@ringwall/kubernetes/policies";
 import {
   type CheckedCluster,
-  type GatewayKind,
+  DEFINITION_KIND,
   objectTitle,
   ROUTE_KINDS,
   type RouteInputs,
@@ -20,7 +20,7 @@ import {
 } from "@ringwall/kubernetes/routes";
 import { type RulesetSpec, routePages, type StoredRuleset } from "@ringwall/policy";
 import { type FollowedRoutes, FollowedRoutesSchema, memoize, Protocol } from "@ringwall/wire";
-import type { Cluster } from "./cluster.ts";
+import type { Cluster, Kind } from "./cluster.ts";
 import { EventWriter, type WantedEvent } from "./event-writer.ts";
 import { type FeedState, type Log, ModelFeed } from "./model-feed.ts";
 import { RouteChecker } from "./route-checker.ts";
@@ -93,13 +93,15 @@ export class RouteSync {
     const { cluster, log, followed } = deps;
     const objects = new RouteObjects();
     const onFailures = () => this.#changed();
-    const feedOf = (kinds: readonly GatewayKind[], denialLevel: "info" | "warn") => {
+    const feedOf = (kinds: readonly Kind[], denialLevel: "info" | "warn") => {
       const name = kinds.map((kind) => `${kind}s`).join(", ");
-      return new ModelFeed(objects, { name, kinds, optionalKinds: kinds, denialLevel }, log);
+      const optionalKinds = kinds.filter((kind) => kind !== DEFINITION_KIND);
+      return new ModelFeed(objects, { name, kinds, optionalKinds, denialLevel }, log);
     };
     this.#deps = deps;
     this.#signal = signal;
-    this.#feed = feedOf([...followed, "ReferenceGrant"], "warn");
+    const definition: Kind[] = followed.includes("HTTPRoute") ? [DEFINITION_KIND] : [];
+    this.#feed = feedOf([...followed, "ReferenceGrant", ...definition], "warn");
     this.#declined = feedOf(
       ROUTE_KINDS.filter((kind) => !followed.includes(kind)),
       "info",

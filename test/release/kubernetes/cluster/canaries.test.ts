@@ -8,7 +8,12 @@ import {
   type ToolRoute,
 } from "../../../support/kubernetes/rollout-tools.ts";
 import { Caller } from "./harness/caller.ts";
-import { removeGatewayApi, serveGatewayApi, stopFollowing } from "./harness/gateway-api.ts";
+import {
+  dropParentPorts,
+  removeGatewayApi,
+  serveGatewayApi,
+  stopFollowing,
+} from "./harness/gateway-api.ts";
 import { apply, kubectl, list } from "./harness/kubectl.ts";
 import { CONTROLS_MACHINES, setProxyMode } from "./harness/machines.ts";
 import {
@@ -186,6 +191,28 @@ describe("HTTPRoutes of rollout tools", { timeout: 900_000 }, () => {
       );
       await untilCanaryHas(100);
     });
+  });
+
+  it("a route is refused if the CRDs drop its port, until it is written with newer ones", async () => {
+    const reason = async () => (await readRoute()).status?.parents[0].conditions[0];
+    await scaleUp("v1");
+    await select("payments", "v1");
+    await select("payments-canary", "v2");
+    const installNewer = await dropParentPorts();
+    await retry(async () => {
+      await update(argoRoute("payments", 100));
+      expect((await readRoute()).spec.parentRefs[0]).not.toHaveProperty("port");
+    });
+    await retry(async () => expect(await reason()).toMatchObject({ reason: "PortDropped" }));
+    await untilCanaryHas(0);
+    await installNewer();
+    await retry(converge);
+    expect(await reason()).toMatchObject({ status: "False", reason: "PortDropped" });
+    await retry(async () => {
+      await update(argoRoute("payments", 100));
+      expect(await reason()).toMatchObject({ status: "True" });
+    });
+    await untilCanaryHas(100);
   });
 
   it("every new weight reaches the kernel", async () => {

@@ -1,4 +1,5 @@
 export { type CheckedCluster, checkBackends } from "./check-backends.ts";
+export { DEFINITION_KIND, DEFINITION_NAME } from "./dropped-ports.ts";
 export { type RouteObject, readRoute } from "./read-route.ts";
 export type { Failure, ServiceLookup } from "./resolve-refs.ts";
 export {

@@ -66,6 +66,8 @@ export interface RouteObject {
   readonly lacksGroup: boolean;
   /** True if another controller, such as a service mesh, has written a status for a Service. */
   readonly isClaimed: boolean;
+  /** True if the API server may have dropped a parent's port when it stored this generation. */
+  readonly hasLostPort: boolean;
   readonly refs: RouteRefs | UntranslatableError;
 }
 
@@ -84,10 +86,7 @@ export const readRoute = memoize((value: Json): RouteObject | undefined => {
   const parents = asArray(asObject(value.spec).parentRefs).map(asObject);
   const serviceParents = parents.filter((each) => isServiceKind(each.group, each.kind));
   const isClaimed = value.isClaimed === true;
-  const readBackends = () =>
-    kind === "HTTPRoute"
-      ? readHttpBackendRefs(value.spec, parents.length > serviceParents.length)
-      : readBackendRefs(value.spec);
+  const readBackends = kind === "HTTPRoute" ? readHttpBackendRefs : readBackendRefs;
   return {
     kind,
     namespace,
@@ -98,12 +97,13 @@ export const readRoute = memoize((value: Json): RouteObject | undefined => {
     createdUnixMs: Date.parse(asString(creationTimestamp)) || Number.MAX_SAFE_INTEGER,
     serviceParents,
     isClaimed,
+    hasLostPort: value.hasLostPort === true,
     lacksGroup:
       !isClaimed &&
       parents.some(
         (each) => each.kind === "Service" && (each.group ?? GATEWAY_GROUP) === GATEWAY_GROUP,
       ),
-    refs: attempt(() => readRefs(readBackends(), serviceParents, namespace)),
+    refs: attempt(() => readRefs(readBackends(value.spec), serviceParents, namespace)),
   };
 });
 

@@ -18,11 +18,9 @@ export function readBackendRefs(value: unknown): readonly unknown[] {
   );
 }
 
-/** Reads the spec of an HTTPRoute. If it has a Gateway as another parent, the hostnames are meant for that. */
-export function readHttpBackendRefs(value: unknown, hasGateway: boolean): readonly unknown[] {
+/** Reads the spec of an HTTPRoute. Its hostnames mean nothing for a Service, as GEP-1294 asks. */
+export function readHttpBackendRefs(value: unknown): readonly unknown[] {
   const spec = readFields(value, "spec", [...COMMON_FIELDS, "hostnames"]);
-  if (readList(spec.hostnames, "hostnames").length > 0 && !hasGateway)
-    throw needsRequests("hostnames");
   const rules = readList(spec.rules, "rules");
   // Of rules that match alike, the first gets every request.
   const [first = []] = rules.map((rule) => readHttpRule(rule, rules.length === 1));

@@ -17,6 +17,7 @@ export interface Failure {
     | "BackendNotFound"
     | "UnsupportedProtocol"
     | "OverBudget"
+    | "PortDropped"
     | "NoWeight"
     | "NoEndpoints"
     | "DeniedByPolicy"

@@ -1,5 +1,6 @@
 import { asArray, asObject, type Json } from "../workloads/json.ts";
 import { readMeta } from "../workloads/meta.ts";
+import { DEFINITION_KIND, dropsPorts, hasLostPort } from "./dropped-ports.ts";
 import { type RouteObject, readRoute } from "./read-route.ts";
 import { statusEntries } from "./status-entries.ts";
 
@@ -15,7 +16,7 @@ export function objectTitle(object: Json): string {
   return `${String(object.kind)} ${meta?.namespace}/${meta?.name}`;
 }
 
-/** Holds a cluster's routes and ReferenceGrants. Takes the events of one watch for each kind, in order. */
+/** Holds a cluster's routes, ReferenceGrants and definition of HTTPRoutes. Takes the events of one watch for each kind, in order. */
 export class RouteObjects {
   readonly #entries = new Map<string, Entry>();
   #inputs: readonly Json[] | undefined;
@@ -47,13 +48,14 @@ export class RouteObjects {
   /** Adds or updates an object. */
   put(value: unknown): void {
     const { kind, metadata, spec: whole, status } = asObject(value);
-    const spec = kind === "ReferenceGrant" || hasServiceParent(whole) ? whole : {};
+    const spec = neededOf(kind, whole);
     // Annotations and managed fields can be far larger than the rest.
     const { namespace, name, uid, generation, creationTimestamp, resourceVersion } =
       asObject(metadata);
     const identity = { namespace, name, uid, generation, creationTimestamp };
     const latest = { kind, metadata: { ...identity, resourceVersion }, spec, status };
-    const input = { kind, metadata: identity, spec, isClaimed: isClaimed(status) };
+    const facts = { isClaimed: isClaimed(status), hasLostPort: hasLostPort(status, generation) };
+    const input = { kind, metadata: identity, spec, ...facts };
     const title = objectTitle(latest);
     const former = this.#entries.get(title)?.input;
     const isSame = former !== undefined && JSON.stringify(former) === JSON.stringify(input);
@@ -73,8 +75,10 @@ export class RouteObjects {
 }
 
 /** A cluster can have thousands of routes for Gateways, whose rules need no memory here. */
-function hasServiceParent(spec: unknown): boolean {
-  return asArray(asObject(spec).parentRefs).some((ref) => asObject(ref).kind === "Service");
+function neededOf(kind: unknown, spec: unknown): unknown {
+  if (kind === DEFINITION_KIND) return { dropsPorts: dropsPorts(spec) };
+  const parents = asArray(asObject(spec).parentRefs).map(asObject);
+  return kind === "ReferenceGrant" || parents.some((ref) => ref.kind === "Service") ? spec : {};
 }
 
 function isClaimed(status: unknown): boolean {

@@ -74,6 +74,15 @@ function grant(from: object = {}, to: object = {}): Json {
   };
 }
 
+function httpRouteDefinition(parentFields: string[]) {
+  const items = { properties: Object.fromEntries(parentFields.map((name) => [name, {}])) };
+  const openAPIV3Schema = { properties: { spec: { properties: { parentRefs: { items } } } } };
+  return {
+    kind: "CustomResourceDefinition",
+    spec: { versions: [{ schema: { openAPIV3Schema } }] },
+  };
+}
+
 const FOLLOWED = ["HTTPRoute", "TCPRoute", "UDPRoute"] as const;
 
 function translate(
@@ -304,7 +313,7 @@ describe("an HTTPRoute", () => {
     { rules: [rule({ timeouts: { request: "", backendRequest: "0s" } })] },
     { rules: [{ backendRefs: [{ ...STABLE, filters: [] }] }] },
     { rules: [rule(), OTHER] },
-    { hostnames: [] },
+    { hostnames: ["pay.example.com"] },
     { hostnames: ["pay.example.com"], parentRefs: [{ name: "edge" }, WEB] },
   ])("is translated as a TCPRoute is, with %j", (spec) => {
     expect(translate([http(spec)])).toMatchObject({
@@ -328,7 +337,6 @@ describe("an HTTPRoute", () => {
     [{ rules: [rule({ timeouts: { request: "10s" } })] }, "timeouts"],
     [{ rules: [rule({ retry: { attempts: 3 } })] }, "retry"],
     [{ rules: [rule({ sessionPersistence: {} })] }, "sessionPersistence"],
-    [{ hostnames: ["pay.example.com"] }, "hostnames"],
     [{ rules: [{ matches: [EVERY_PATH] }] }, "no backendRefs"],
     [{ rules: undefined }, "no backendRefs"],
   ])("leaves the calls to kube-proxy with %j", (spec, reason) => {
@@ -346,11 +354,39 @@ describe("an HTTPRoute", () => {
     ]);
   });
 
+  describe("with CRDs that drop a parent's port", () => {
+    const cluster = (parentFields: string[], ...routes: object[]) => {
+      const objects = new RouteObjects();
+      for (const each of [httpRouteDefinition(parentFields), ...routes]) objects.put(each);
+      return translate([...objects.inputs]);
+    };
+    const [OLD, NEW] = [["name"], ["name", "port"]];
+    const pruned = http({ parentRefs: [parent("api")] });
+
+    it("is refused, also in a preview, unless it names its port", () => {
+      expect(cluster(OLD, pruned)).toMatchObject({ shares: [], reasons: ["PortDropped"] });
+      expect(cluster(OLD, http()).reasons).toEqual(["PortDropped"]);
+      const named = http({ parentRefs: [parent("api", { sectionName: "web" })] });
+      expect(cluster(OLD, named).shares).toEqual(["tcp/80 1 pay/stable:80"]);
+      expect(cluster(OLD, route("pay/r", [WEB])).reasons).toEqual(["ok"]);
+      expect(cluster(NEW, pruned).shares).toHaveLength(2);
+    });
+
+    it("stays refused after newer CRDs are installed, until it is written again", () => {
+      const parents = cluster(OLD, pruned).verdicts.flatMap(
+        (verdict) => wantedParents(pruned, verdict, new Date()) ?? [],
+      );
+      expect(cluster(NEW, { ...pruned, status: { parents } }).reasons).toEqual(["PortDropped"]);
+      const metadata = { ...pruned.metadata, generation: 4 };
+      expect(cluster(NEW, { ...http(), metadata, status: { parents } }).reasons).toEqual(["ok"]);
+    });
+  });
+
   it("takes neither a port nor a budget from a TCPRoute unless it is followed", () => {
     const tcp = route("pay/z", [WEB], OTHER.backendRefs, 2);
     for (const [object, followed, reason] of [
       [http(), ["TCPRoute"], "httpRoutesByConnection"],
-      [http({ hostnames: ["a"] }), FOLLOWED, "by connection, not by request"],
+      [http({ rules: [rule({ matches: [ADMIN] })] }), FOLLOWED, "by connection, not by request"],
       [{ ...http(), kind: "GRPCRoute" }, FOLLOWED, "gRPC"],
     ] as const) {
       const { shares, verdicts } = translate([object, tcp], { parents: 1 }, followed);

@@ -3,7 +3,8 @@
 import { followedRoute, type RouteSpec } from "@ringwall/policy";
 import { memoize } from "@ringwall/wire";
 import { UntranslatableError } from "../policies/fields.ts";
-import type { Json } from "../workloads/json.ts";
+import { asObject, type Json } from "../workloads/json.ts";
+import { DEFINITION_KIND, PORT_DROPPED } from "./dropped-ports.ts";
 import { type ParentRef, type RouteObject, readRoute } from "./read-route.ts";
 import { ReferenceGrants } from "./reference-grants.ts";
 import {
@@ -20,7 +21,7 @@ import { type RouteKind, UNFOLLOWED_REASONS } from "./route-kinds.ts";
 
 /** Everything that a translation depends on. */
 export interface RouteInputs {
-  /** Routes and ReferenceGrants. Neither the list nor an object may be changed in place. */
+  /** `RouteObjects.inputs`. Neither the list nor an object may be changed in place. */
   readonly objects: readonly Json[];
   readonly services: ServiceLookup;
   /** The kinds that the operator has turned on. It must be the same list in each call. */
@@ -83,8 +84,8 @@ export function translateRoutes(
   { objects, services, followed }: RouteInputs,
   budgets: RouteBudgets = ROUTE_BUDGETS,
 ): RouteTranslation {
-  const { counted, surplus, grants } = sortObjects(budgets)(followed)(objects);
-  const attacher = new Attacher(services, grants);
+  const { counted, surplus, grants, dropsPorts } = sortObjects(budgets)(followed)(objects);
+  const attacher = new Attacher(services, grants, dropsPorts);
   const results = counted.map((route) => ({ route, result: attacher.attach(route) }));
   const claims = results
     .flatMap(({ result }) => (Array.isArray(result) ? result : []))
@@ -136,7 +137,9 @@ const sortObjects = memoize(({ parents: max }: RouteBudgets) => {
         if (count > max) surplus.push(rejectSurplus(route));
         else counted.push(route);
       }
-      return { counted, surplus, grants: new ReferenceGrants(objects) };
+      const definition = objects.find(({ kind }) => kind === DEFINITION_KIND);
+      const dropsPorts = asObject(definition?.spec).dropsPorts === true;
+      return { counted, surplus, grants: new ReferenceGrants(objects), dropsPorts };
     });
   });
 });
@@ -165,14 +168,17 @@ function reject(route: RouteObject, rejected: Failure): RouteVerdict {
 class Attacher {
   readonly #services: ServiceLookup;
   readonly #grants: ReferenceGrants;
+  /** True if the API server drops the port of an HTTPRoute's parent. */
+  readonly #dropsPorts: boolean;
   /**
    * The route that decides each port for each audience. It keeps the port while it is over budget,
    * so that more replicas of a backend never put a newer route in force.
    */
   readonly #owners = new Map<string, RouteObject>();
 
-  constructor(services: ServiceLookup, grants: ReferenceGrants) {
+  constructor(services: ServiceLookup, grants: ReferenceGrants, dropsPorts: boolean) {
     this.#services = services;
+    this.#dropsPorts = dropsPorts;
     this.#grants = grants;
   }
 
@@ -204,8 +210,10 @@ class Attacher {
     const ignored = findIgnoredSettings(service, backends, this.#services);
     const fault = backends.every(({ weight }) => weight === 0) ? NO_WEIGHT : undefined;
     const won = new Set<string>();
+    const isPortUnknown = route.hasLostPort || (this.#dropsPorts && route.kind === "HTTPRoute");
     const parents = refs.map((ref): ParentVerdict => {
       const verdict = { parentRef: ref.written, unresolved, isResolved: true, lost: undefined };
+      if (isPortUnknown && ref.section === "") return { ...verdict, rejected: PORT_DROPPED };
       const ports = resolveParent(route, ref, this.#services);
       if (!Array.isArray(ports)) return { ...verdict, rejected: ports };
       let lost: Failure | undefined;

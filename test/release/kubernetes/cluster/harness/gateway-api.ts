@@ -1,5 +1,10 @@
 /** The Gateway API's definitions, and the status that Ringwall gives a route. */
-import { GATEWAY_GROUP, GATEWAY_KINDS, pluralOf } from "@ringwall/kubernetes/routes";
+import {
+  DEFINITION_NAME,
+  GATEWAY_GROUP,
+  GATEWAY_KINDS,
+  pluralOf,
+} from "@ringwall/kubernetes/routes";
 import { serveKind } from "./custom-kinds.ts";
 import { kubectl } from "./kubectl.ts";
 import { retry, run } from "./shell.ts";
@@ -13,6 +18,27 @@ export async function serveGatewayApi(): Promise<void> {
     if (applied.includes(names.plural)) await retry(() => kubectl("get", names.plural));
     else await serveKind({ group: GATEWAY_GROUP, version: "v1", scope: "Namespaced", names });
   }
+}
+
+/** Gives HTTPRoutes a schema that drops a parent's port, as the standard CRDs 1.0 do. Returns a function that undoes it. */
+export async function dropParentPorts(): Promise<() => Promise<string>> {
+  const definition = `crd/${DEFINITION_NAME}`;
+  const { spec } = JSON.parse(await kubectl("get", definition, "-o", "json"));
+  const open = (properties: object) => {
+    return { type: "object", "x-kubernetes-preserve-unknown-fields": true, properties };
+  };
+  const fields = ["group", "kind", "name", "namespace", "sectionName"];
+  const properties = Object.fromEntries(fields.map((name) => [name, { type: "string" }]));
+  const parentRefs = { type: "array", items: { type: "object", properties } };
+  const schema = { openAPIV3Schema: open({ spec: open({ parentRefs }) }) };
+  const install = (versions: object[]) =>
+    run(
+      "kubectl",
+      ["patch", definition, "--type=merge", "--patch-file=/dev/stdin"],
+      JSON.stringify({ spec: { versions } }),
+    );
+  await install(spec.versions.map((version: object) => ({ ...version, schema })));
+  return () => install(spec.versions);
 }
 
 export function removeGatewayApi(): Promise<string> {

@@ -202,15 +202,18 @@ test("lists an answer that the container's end has overtaken only as history", a
   expect(list?.containers).toMatchObject([{ title: "heir" }]);
 });
 
-test("learns the address of a job that Podman has not cleaned up yet", async () => {
-  const engine = await startEngine("one", {});
-  start(["one"]);
-  await expectList("");
-  engine.details.set("job", { State: { Status: "stopped" } });
-  engine.run("job", "10.0.0.2");
-  const list = await eventually("the job has ended", read, (each) => each?.ended.length === 1);
-  expect(list).toMatchObject({ containers: [], ended: [{ addresses: ["10.0.0.2"] }] });
-});
+test.each(["stopped", "exited"])(
+  "learns the address of a job that Podman calls %s before its cleanup",
+  async (Status) => {
+    const engine = await startEngine("one", {});
+    start(["one"]);
+    await expectList("");
+    engine.details.set("job", { State: { Status } });
+    engine.run("job", "10.0.0.2");
+    const list = await eventually("the job has ended", read, (each) => each?.ended.length === 1);
+    expect(list).toMatchObject({ containers: [], ended: [{ addresses: ["10.0.0.2"] }] });
+  },
+);
 
 test("stays connected when the engine fails for a container that is being removed", async () => {
   const engine = await startEngine("one", { job: "10.0.0.2" });

@@ -198,9 +198,7 @@ export class Lister {
       this.#end(id, false);
       if (found === undefined) this.#containers.delete(id);
       else this.#containers.set(id, found);
-      // Podman shows the addresses of an ended container until it has cleaned up.
-      const hasJustEnded = found?.details.State.Status === "stopped";
-      if (found !== undefined && (loss === "ended" || hasJustEnded)) this.#noteEnded(found);
+      if (found !== undefined && (loss === "ended" || awaitsCleanup(found))) this.#noteEnded(found);
     } else if (loss === "ended") this.#noteEnded(found);
     else if (loss === undefined) this.#containers.set(id, found);
     this.#listener.changed();
@@ -218,9 +216,7 @@ export class Lister {
 
   #noteEnded(container: InspectedContainer): void {
     const isOther = ({ details }: InspectedContainer) => details.Id !== container.details.Id;
-    const attachments = Object.values(container.details.NetworkSettings.Networks ?? {});
-    const hasAddress = attachments.some((each) => each.IPAddress || each.GlobalIPv6Address);
-    if (!hasAddress && !this.#ended.every(isOther)) return;
+    if (!hasAddress(container) && !this.#ended.every(isOther)) return;
     this.#ended = [...this.#ended.filter(isOther), container].slice(-MAX_ENDED);
     setTimeout(() => {
       this.#ended = this.#ended.filter((each) => each !== container);
@@ -247,6 +243,16 @@ export class Lister {
 
 function isAlive({ details }: InspectedContainer): boolean {
   return ALIVE.has(details.State.Status);
+}
+
+function hasAddress({ details }: InspectedContainer): boolean {
+  const attachments = Object.values(details.NetworkSettings.Networks ?? {});
+  return attachments.some((each) => each.IPAddress || each.GlobalIPv6Address);
+}
+
+/** Podman shows the addresses of an ended container until it has cleaned up. Before 5.6, it calls it `stopped`. */
+function awaitsCleanup(container: InspectedContainer): boolean {
+  return ["stopped", "exited"].includes(container.details.State.Status) && hasAddress(container);
 }
 
 /** Compares what changes when a container starts, ends or joins a network. */

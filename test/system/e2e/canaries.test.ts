@@ -3,8 +3,9 @@ import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { eventually } from "@ringwall/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { parseAllDocuments } from "yaml";
+import { parse, parseAllDocuments } from "yaml";
 import { runAsAdmin } from "../../support/cli/run-as-admin.ts";
+import { askedFiles } from "../../support/docs/commands.ts";
 import { flaggerRoute, flaggerWaits } from "../../support/kubernetes/rollout-tools.ts";
 import { pod, service } from "../../support/kubernetes/route-objects.ts";
 import { type Cluster, startCluster } from "../../support/plane/cluster.ts";
@@ -86,6 +87,19 @@ describe("a canary of Flagger", { timeout: 240_000 }, () => {
       );
       const share = percent === 0 ? "100 % pay/api-primary" : `${percent} % pay/api-canary`;
       await until(new RegExp(`HTTPRoute pay/api: ${share}`), ...explainRoute);
+    }
+  });
+
+  it("keeps the guide's NetworkPolicy on the production pods, which have another label", async () => {
+    const policy = askedFiles("docs/kubernetes/routes.md").find(
+      ({ name }) => name === "policy.yaml",
+    );
+    const apps = ["payments", "payments-primary", "checkout"];
+    for (const [at, app] of apps.entries()) cluster.server.put(pod("pay", app, `10.4.2.${at + 1}`));
+    cluster.server.put(parse(policy.text));
+    for (const target of ["pay/payments", "pay/payments-primary"]) {
+      await until(/NetworkPolicy pay\/payments closes/, "explain", "shop/web", target, "8080");
+      await until(/^ALLOWED/, "explain", "pay/checkout", target, "8080");
     }
   });
 

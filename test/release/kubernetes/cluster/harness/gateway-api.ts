@@ -22,8 +22,8 @@ export async function serveGatewayApi(): Promise<void> {
 
 /** Gives HTTPRoutes a schema that drops a parent's port, as the standard CRDs 1.0 do. Returns a function that undoes it. */
 export async function dropParentPorts(): Promise<() => Promise<string>> {
-  const definition = `crd/${DEFINITION_NAME}`;
-  const { spec } = JSON.parse(await kubectl("get", definition, "-o", "json"));
+  const read = async () => JSON.parse(await kubectl("get", `crd/${DEFINITION_NAME}`, "-o", "json"));
+  const { spec } = await read();
   const open = (properties: object) => {
     return { type: "object", "x-kubernetes-preserve-unknown-fields": true, properties };
   };
@@ -31,12 +31,11 @@ export async function dropParentPorts(): Promise<() => Promise<string>> {
   const properties = Object.fromEntries(fields.map((name) => [name, { type: "string" }]));
   const parentRefs = { type: "array", items: { type: "object", properties } };
   const schema = { openAPIV3Schema: open({ spec: open({ parentRefs }) }) };
-  const install = (versions: object[]) =>
-    run(
-      "kubectl",
-      ["patch", definition, "--type=merge", "--patch-file=/dev/stdin"],
-      JSON.stringify({ spec: { versions } }),
-    );
+  const install = async (versions: object[]) => {
+    const current = await read();
+    const next = JSON.stringify({ ...current, spec: { ...current.spec, versions } });
+    return run("kubectl", ["replace", "-f", "-"], next);
+  };
   await install(spec.versions.map((version: object) => ({ ...version, schema })));
   return () => install(spec.versions);
 }

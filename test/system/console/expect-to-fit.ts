@@ -7,7 +7,7 @@ import { expect } from "vitest";
 export async function expectToFit(page: Page, name: string): Promise<void> {
   const folder = process.env.RINGWALL_SCREENSHOTS;
   if (folder !== undefined) await mkdir(folder, { recursive: true });
-  for (const width of [390, 1440]) {
+  for (const width of [390, 1280]) {
     await page.setViewportSize({ width, height: 900 });
     if (folder !== undefined)
       await page.screenshot({ path: join(folder, `${name}-${width}.png`), fullPage: true });

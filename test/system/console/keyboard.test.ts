@@ -2,6 +2,14 @@ import type { Page } from "playwright-core";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { NO_BROWSER } from "../../support/browser/browser.ts";
 import { type OpenShop, openShop } from "./open-shop.ts";
+import { openScreen, SCREEN_NAMES } from "./screens.ts";
+
+/** Runs in the page. */
+function isInWindow(element: Element): boolean {
+  const { left, right, top, bottom } = element.getBoundingClientRect();
+  const { innerWidth, innerHeight } = globalThis;
+  return right > 0 && bottom > 0 && left < innerWidth && top < innerHeight;
+}
 
 /** More than the number of tab stops before any target on any screen. */
 const TABS_MAX = 80;
@@ -21,7 +29,8 @@ describe.skipIf(NO_BROWSER !== "")("the console by keyboard alone", () => {
     for (const key of keys) await page.keyboard.press(key);
   };
 
-  const focused = () => page.locator(":focus");
+  // The calendar button of a date field is not the field itself, and draws its own outline.
+  const focused = () => page.locator(":focus, input:focus-within");
 
   async function tabTo(selector: string): Promise<void> {
     await page.locator(selector).first().waitFor();
@@ -105,6 +114,80 @@ describe.skipIf(NO_BROWSER !== "")("the console by keyboard alone", () => {
     await page.locator(".ruleset-source", { hasText: "only-production" }).waitFor();
     await press("Escape");
     await page.locator(".rulesets").waitFor();
+  });
+
+  it("Connectivity: keeps a tab stop when a filter removes the focused column", async () => {
+    await openScreen(page, "talk");
+    await tabTo(".matrix td button");
+    await press(...Array(5).fill("ArrowRight"));
+    await page.getByRole("searchbox", { name: "Destinations" }).fill("role=db-primary env=prod");
+    await expect.poll(() => page.locator(".matrix thead th").count()).toBe(2);
+    await tabTo(".matrix td button");
+  });
+
+  it.each(["Escape", "Back"])("%s returns to a list as it was left", async (way) => {
+    await page.setViewportSize({ width: 1280, height: 500 });
+    await openScreen(page, "workloads");
+    await press("/");
+    await page.keyboard.type("env=prod");
+    await page.locator(".summary", { hasText: "of 18" }).waitFor();
+    await press("ArrowDown", "End");
+    await page.locator("tr:focus", { hasText: "web-2" }).waitFor();
+    const scrolled = () => page.locator(".scroller").evaluate((each) => each.scrollTop);
+    const before = await scrolled();
+    expect(before).toBeGreaterThan(0);
+    await press("Enter");
+    await page.locator(".versions").waitFor();
+    expect(await page.title()).toBe("web-2 · Workloads · prod · Ringwall");
+    if (way === "Back") await page.goBack();
+    else await press("Escape");
+    await page.locator("tr:focus", { hasText: "web-2" }).waitFor();
+    expect(await page.getByLabel("Filter").inputValue()).toBe("env=prod");
+    await expect.poll(scrolled).toBe(before);
+  });
+
+  describe.each([390, 1280])("at %i px", (width) => {
+    beforeAll(() => page.setViewportSize({ width, height: 800 }));
+
+    it("Map: shows the panel of the last edge, and returns to its row", async () => {
+      await openScreen(page, "map");
+      const last = page.locator(".edges button").last();
+      await last.focus();
+      await press("Enter");
+      await page.locator(".panel .cell-rules").waitFor();
+      await expect.poll(() => page.locator(".panel h2").evaluate(isInWindow)).toBe(true);
+      await press("Escape");
+      await last.and(focused()).waitFor();
+      await expect.poll(() => last.evaluate(isInWindow)).toBe(true);
+    });
+
+    it.each(SCREEN_NAMES)("Tab reaches each control of %s, and shows it", async (name) => {
+      await openScreen(page, name);
+      await page.locator(".loading").waitFor({ state: "detached" });
+      await page.locator(".skip").focus();
+      const faults: string[] = [];
+      for (let tabs = 0; tabs < 400 && (await focused().count()) > 0; tabs += 1) {
+        const fault = await focused().evaluate((element) => {
+          element.setAttribute("data-reached", "");
+          const { outlineStyle, boxShadow } = getComputedStyle(element);
+          const isPlain = outlineStyle === "none" && boxShadow === "none";
+          return isPlain && element.matches(":focus") ? element.outerHTML : "";
+        });
+        if (fault !== "") faults.push(`no outline: ${fault}`);
+        if (!(await focused().evaluate(isInWindow))) faults.push(await focused().innerHTML());
+        await press("Tab");
+        if ((await page.locator(".skip:focus").count()) > 0) break;
+      }
+      // Arrow keys reach the other cells of a matrix and the other rows of a list.
+      const missed = page
+        .locator(
+          ":is(a, button, input, select, summary):not([data-reached], [tabindex='-1']):visible",
+        )
+        .and(page.locator(":not(:disabled)"));
+      faults.push(...(await missed.evaluateAll((all) => all.map((each) => each.outerHTML))));
+      expect(faults).toEqual([]);
+      expect(await page.evaluate("document.documentElement.scrollWidth")).toBe(width);
+    });
   });
 
   it("opens and closes the list of keyboard shortcuts", async () => {

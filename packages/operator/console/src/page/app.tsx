@@ -1,3 +1,4 @@
+import { useSignalEffect } from "@preact/signals";
 import { useRef } from "preact/hooks";
 import { Account } from "./account.tsx";
 import { link } from "./client.ts";
@@ -18,7 +19,7 @@ import { ServicesScreen } from "./screens/services.tsx";
 import { WorkloadScreen } from "./screens/workload.tsx";
 import { WorkloadsScreen } from "./screens/workloads.tsx";
 import { installShortcuts, SHORTCUTS } from "./shortcuts.ts";
-import { type View, viewState } from "./view-state.ts";
+import { subjectOf, type View, type ViewState, viewState } from "./view-state.ts";
 
 const NAMES: readonly (readonly [view: View, name: string])[] = [
   ["now", "Overview"],
@@ -37,6 +38,9 @@ export function App() {
   const keys = useRef<HTMLDialogElement>(null);
   const showKeys = () => keys.current?.showModal();
   const { view } = viewState.value;
+  useSignalEffect(() => {
+    document.title = titleOf(viewState.value, link.value?.environment);
+  });
   return (
     <>
       <a class="skip" href="#main">
@@ -68,6 +72,12 @@ export function App() {
       <ShortcutDialog dialog={keys} show={showKeys} />
     </>
   );
+}
+
+/** The most specific part comes first, because a tab shows little of it. */
+function titleOf(state: ViewState, environment: string | undefined): string {
+  const [, name] = NAMES.find(([each]) => each === state.view) ?? [];
+  return [subjectOf(state), name, environment, "Ringwall"].filter(Boolean).join(" · ");
 }
 
 function Screen() {

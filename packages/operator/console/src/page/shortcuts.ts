@@ -1,7 +1,14 @@
-import { navigate, updateViewState, VIEWS, viewState } from "./view-state.ts";
+import {
+  navigate,
+  returnToList,
+  subjectOf,
+  updateViewState,
+  VIEWS,
+  viewState,
+} from "./view-state.ts";
 
 /** URL parameters that Escape clears, innermost first. */
-const CLOSED_BY_ESCAPE = ["row", "from", "group", "id", "commit"] as const;
+const CLOSED_BY_ESCAPE = ["row", "from", "group"] as const;
 
 /** Global keyboard shortcuts. */
 export const SHORTCUTS: readonly (readonly [key: string, does: string])[] = [
@@ -45,10 +52,6 @@ function focusFilter(): void {
 
 function closeInnermost(): void {
   const open = CLOSED_BY_ESCAPE.find((key) => (viewState.value[key] ?? "") !== "");
-  if (open === undefined) return;
-  updateViewState({
-    [open]: "",
-    ...(open === "from" && { to: "" }),
-    ...(open === "id" && { rule: "" }),
-  });
+  if (open !== undefined) updateViewState({ [open]: "", ...(open === "from" && { to: "" }) });
+  else if (subjectOf(viewState.value) !== "") returnToList();
 }

@@ -1,4 +1,5 @@
 import { signal } from "@preact/signals";
+import { goToPlace, type Place, readPlace } from "./scroll-positions.ts";
 
 /** The page's view state. All of it is stored in the URL, so a link reproduces the view. */
 export interface ViewState {
@@ -39,11 +40,39 @@ export function viewStateUrl(place: Partial<ViewState>): string {
 /** The current view state. */
 export const viewState = signal<ViewState>(parseViewState(globalThis.location?.search ?? ""));
 
+/** What a history entry remembers beside its URL. */
+interface Entry {
+  /** Where the user was when they followed a link from it. */
+  readonly place?: Place;
+  /** For a details screen, the list from which it was opened. */
+  readonly list?: { readonly state: ViewState; readonly place: Place } | undefined;
+}
+
+function entry(): Entry {
+  return history.state ?? {};
+}
+
+/** Returns the workload, ruleset, service or commit that a view shows, or "" for a list. */
+export function subjectOf({ id, commit }: Partial<ViewState>): string {
+  return id || commit || "";
+}
+
 /** Navigates to a view and adds a history entry. */
-export function navigate(to: Partial<ViewState> & { readonly view: View }): void {
-  history.pushState(null, "", viewStateUrl(to));
+export function navigate(to: Partial<ViewState> & { readonly view: View }, at?: Place): void {
+  const state = viewState.value;
+  const place = readPlace();
+  const staysInView = to.view === state.view && subjectOf(to) !== "";
+  const list = subjectOf(state) === "" ? { state, place } : entry().list;
+  history.replaceState({ ...entry(), place } satisfies Entry, "");
+  history.pushState({ list: staysInView ? list : undefined } satisfies Entry, "", viewStateUrl(to));
   viewState.value = parseViewState(location.search);
-  scrollTo(0, 0);
+  goToPlace(at);
+}
+
+/** Leaves a details screen for its list, with the filter and the place that the list had. */
+export function returnToList(): void {
+  const { list } = entry();
+  navigate(list?.state ?? { view: viewState.value.view }, list?.place);
 }
 
 /**
@@ -52,8 +81,9 @@ export function navigate(to: Partial<ViewState> & { readonly view: View }): void
  */
 export function updateViewState(parts: Readonly<Record<string, string>>, replaces = false): void {
   const address = viewStateUrl({ ...viewState.value, ...parts });
-  if (replaces) history.replaceState(null, "", address);
-  else history.pushState(null, "", address);
+  const kept: Entry = { list: entry().list };
+  if (replaces) history.replaceState(kept, "", address);
+  else history.pushState(kept, "", address);
   viewState.value = parseViewState(location.search);
 }
 
@@ -61,5 +91,7 @@ export function updateViewState(parts: Readonly<Record<string, string>>, replace
 export function listenToHistory(): void {
   addEventListener("popstate", () => {
     viewState.value = parseViewState(location.search);
+    const { place } = entry();
+    if (place !== undefined) goToPlace(place);
   });
 }

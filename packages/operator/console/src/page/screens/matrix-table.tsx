@@ -1,4 +1,4 @@
-import { useEffect, useRef } from "preact/hooks";
+import { useEffect, useRef, useState } from "preact/hooks";
 import {
   type Cell,
   type FlowsAnswer,
@@ -53,7 +53,7 @@ export function MatrixTable({ answer, seen }: MatrixTableProps) {
   const rows = answer.rows
     .map((group, at) => ({ group, cells: answer.cells[at] ?? [] }))
     .filter(({ group }) => hide === "" || !group.isEverywhere);
-  const focused = useRef<readonly [number, number]>([0, 0]);
+  const [focused, setFocused] = useState<readonly [number, number]>([0, 0]);
   const press = (event: KeyboardEvent) => {
     const cell = event.target instanceof Element ? event.target.closest("td") : null;
     const row = cell?.parentElement;
@@ -62,7 +62,7 @@ export function MatrixTable({ answer, seen }: MatrixTableProps) {
     const next = nextPosition(event.key, at, [rows.length, columns.length]);
     if (next === undefined) return;
     event.preventDefault();
-    focused.current = next;
+    setFocused(next);
     const button = body.current?.rows[next[0]]?.cells[next[1] + 1]?.querySelector("button");
     button?.focus();
     button?.scrollIntoView({ block: "nearest", inline: "nearest" });
@@ -70,7 +70,9 @@ export function MatrixTable({ answer, seen }: MatrixTableProps) {
   if (rows.length === 0 || columns.length === 0) {
     return <p class="empty">No workload matches the filters.</p>;
   }
-  const [first, second] = focused.current;
+  // A filter can remove the cell that had the focus.
+  const first = Math.min(focused[0], rows.length - 1);
+  const second = Math.min(focused[1], columns.length - 1);
   return (
     <div class="matrix-scroller">
       <table class="matrix">
@@ -103,7 +105,7 @@ export function MatrixTable({ answer, seen }: MatrixTableProps) {
                   mark={cellFlowMark(seen, group, column, cells[at])}
                   label={`${groupName(group, by)} to ${groupName(column, by)}`}
                   isOpen={from === group.key && to === column.key}
-                  takesFocus={row === Math.min(first, rows.length - 1) && at === second}
+                  takesFocus={row === first && at === second}
                   open={() => updateViewState({ from: group.key, to: column.key, group: "" })}
                 />
               ))}

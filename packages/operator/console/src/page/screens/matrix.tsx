@@ -48,7 +48,7 @@ export function MatrixScreen() {
                   to={to}
                 />
               ) : group === "" ? null : (
-                <Neighbours answer={answer} group={group} />
+                <Neighbours key={group} answer={answer} group={group} />
               )}
             </div>
           </>

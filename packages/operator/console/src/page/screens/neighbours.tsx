@@ -1,4 +1,5 @@
 import type { Cell, MatrixAnswer, MatrixGroup } from "../../shared/matrix.ts";
+import { usePanelFocus } from "../components/panel-focus.ts";
 import { updateViewState } from "../view-state.ts";
 import { closePanel } from "./cell-panel.tsx";
 import { groupName } from "./matrix-table.tsx";
@@ -19,6 +20,7 @@ interface NeighboursProps {
 
 /** Diagram of one group with its allowed sources and destinations. */
 export function Neighbours({ answer, group: key }: NeighboursProps) {
+  const panel = usePanelFocus();
   const { rows, columns, cells, by } = answer;
   const row = rows.findIndex((each) => each.key === key);
   const column = columns.findIndex((each) => each.key === key);
@@ -29,7 +31,12 @@ export function Neighbours({ answer, group: key }: NeighboursProps) {
   const lines = Math.max(linesOf(callers.length), linesOf(called.length));
   const height = LINE * lines;
   return (
-    <aside class="panel neighbours" aria-label={`Neighbours of ${groupName(group, by)}`}>
+    <aside
+      class="panel neighbours"
+      ref={panel}
+      tabIndex={-1}
+      aria-label={`Neighbours of ${groupName(group, by)}`}
+    >
       <button type="button" class="plain close" onClick={closePanel} aria-label="Close">
         ×
       </button>

@@ -6,13 +6,8 @@ import { groupName } from "../matrix-table.tsx";
 import type { EdgeKind, MapEdge, MapNode, MapView } from "./graph.ts";
 import { type Link, layOut, NODE } from "./layout.ts";
 
-/** A name with more characters, such as a domain, fits its box only in smaller type. */
-const LONG_NAME = 14;
-/** The boxes grow with the longest name of a service, such as `nextcloud/notify-push`. In pixels. */
-const SERVICE_BOX = { perCharacter: 8, padding: 16, maxWidth: 280 } as const;
-
-/** Fits `staging · 2 of 2 enforced`. In pixels. */
-const WIDTH_WITH_ENVIRONMENT = 156;
+/** A box grows with its name, such as `nextcloud/notify-push`, and with its captions. In pixels. */
+const BOX = { perLetter: 8, perCaptionLetter: 6, padding: 10, maxWidth: 280 } as const;
 
 export const EDGE_NAMES: Readonly<Record<EdgeKind, string>> = {
   denied: "denied or would be denied",
@@ -45,18 +40,10 @@ export function Diagram({ graph, by }: { readonly graph: MapView; readonly by: s
       }),
     )
     .sort((a, b) => (a.id < b.id ? -1 : 1));
-  const services = graph.nodes.flatMap(
-    ({ group }) => (group.kind === "label" && group.name && boxName(group, by)) || [],
-  );
-  const least = graph.nodes.some(({ group }) => group.parts) ? WIDTH_WITH_ENVIRONMENT : NODE.width;
-  const needed = Math.max(0, ...services.map(({ length }) => length)) * SERVICE_BOX.perCharacter;
-  const nodeWidth = Math.min(
-    Math.max(least, Math.ceil(needed) + SERVICE_BOX.padding),
-    SERVICE_BOX.maxWidth,
-  );
-  const { top, width, height, corners, paths } = useMemo(
-    () => layOut(links, nodeWidth),
-    [JSON.stringify(links), nodeWidth],
+  const widths = Object.fromEntries(graph.nodes.map(({ id, group }) => [id, boxWidth(group, by)]));
+  const { top, width, height, boxes, paths } = useMemo(
+    () => layOut(links, widths),
+    [JSON.stringify([links, widths])],
   );
   const selected = viewState.value;
   const isHighlighted = ({ from, to }: MapEdge) => {
@@ -65,7 +52,7 @@ export function Diagram({ graph, by }: { readonly graph: MapView; readonly by: s
     return !selected.from || (from.group.key === selected.from && to.group.key === selected.to);
   };
   return (
-    <div class={services.length > 0 ? "diagram with-services" : "diagram"}>
+    <div class="diagram">
       <svg viewBox={`0 ${top} ${width} ${height}`} style={{ "--width": `${width}px` }}>
         <title>{`Traffic between groups by ${groupingName(by)}`}</title>
         <defs>
@@ -86,7 +73,7 @@ export function Diagram({ graph, by }: { readonly graph: MapView; readonly by: s
           </g>
         ))}
         {graph.nodes.map((node) => (
-          <foreignObject key={node.id} {...corners.get(node.id)} {...NODE} width={nodeWidth}>
+          <foreignObject key={node.id} {...NODE} {...boxes.get(node.id)}>
             <NodeButton node={node} by={by} centre={graph.centre} point={setPointed} />
           </foreignObject>
         ))}
@@ -121,7 +108,6 @@ interface NodeButtonProps {
 }
 
 function NodeButton({ node: { id, group }, by, centre, point }: NodeButtonProps) {
-  const name = boxName(group, by);
   const isNeighbour = centre !== undefined && centre.key !== group.key;
   return (
     <button
@@ -137,13 +123,17 @@ function NodeButton({ node: { id, group }, by, centre, point }: NodeButtonProps)
       onFocus={() => point(id)}
       onBlur={() => point("")}
     >
-      <strong class={name.length > LONG_NAME ? "long" : undefined}>{name}</strong>{" "}
-      <span>
-        {group.parts ? `${group.parts.environment} · ` : ""}
-        {describeGroup(group)}
-      </span>
+      <strong>{boxName(group, by)}</strong>{" "}
+      {group.parts ? <span>{group.parts.environment} </span> : null}
+      <span>{describeGroup(group)}</span>
     </button>
   );
+}
+
+function boxWidth(group: MatrixGroup, by: string): number {
+  const caption = Math.max(group.parts?.environment.length ?? 0, describeGroup(group).length);
+  const text = Math.max(boxName(group, by).length * BOX.perLetter, caption * BOX.perCaptionLetter);
+  return Math.min(Math.max(NODE.width, 2 * Math.ceil((text + BOX.padding) / 2)), BOX.maxWidth);
 }
 
 /** A box has its environment in the second line. */

@@ -105,11 +105,11 @@ describe("the map", () => {
     const links = edges.map(({ id, from, to }) => {
       return { id, from: from.id, to: to.id, weight: from.group.key === "web" ? 5 : 1 };
     });
-    const { corners, paths } = layOut(links);
+    const { boxes, paths } = layOut(links);
     const heavy = links.find(({ weight }) => weight === 5);
-    expect(corners.get(heavy.from).x).toBeLessThan(corners.get(heavy.to).x);
+    expect(boxes.get(heavy.from).x).toBeLessThan(boxes.get(heavy.to).x);
     for (const path of paths.values()) expect(path).toMatch(/^M[-\d., CHc]+$/);
-    const all = [...corners.values()];
+    const all = [...boxes.values()];
     for (const a of all) {
       const overlapping = all.filter(
         (b) => Math.abs(a.x - b.x) < NODE.width && Math.abs(a.y - b.y) < NODE.height,

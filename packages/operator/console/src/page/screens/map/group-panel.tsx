@@ -1,5 +1,6 @@
 import { groupingName, type MatrixAnswer } from "../../../shared/matrix.ts";
 import type { MatrixParams } from "../../../shared/queries.ts";
+import { usePanelFocus } from "../../components/panel-focus.ts";
 import { ViewLink } from "../../components/view-link.tsx";
 import { closePanel, groupFilter } from "../cell-panel.tsx";
 import { groupName } from "../matrix-table.tsx";
@@ -13,6 +14,7 @@ interface GroupPanelProps {
 
 /** Side panel for a node: links that split the group's traffic by another label. */
 export function GroupPanel({ answer, query, group: key }: GroupPanelProps) {
+  const panel = usePanelFocus();
   const { by, rows, columns, keys } = answer;
   const group = [...columns, ...rows].find((each) => each.key === key);
   if (group === undefined) return null;
@@ -28,7 +30,7 @@ export function GroupPanel({ answer, query, group: key }: GroupPanelProps) {
   ];
   const others = keys.filter((each) => each.key !== by && each.values > 1);
   return (
-    <aside class="panel" aria-label={`The group ${name}`}>
+    <aside class="panel" ref={panel} tabIndex={-1} aria-label={`The group ${name}`}>
       <button type="button" class="plain close" onClick={closePanel} aria-label="Close">
         ×
       </button>

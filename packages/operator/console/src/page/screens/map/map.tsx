@@ -145,7 +145,7 @@ function TrafficMap({ answer, query, seen }: TrafficMapProps) {
           ) : isEdgeOpen ? (
             <CellPanel key={`${from} ${to}`} query={query} from={from} to={to} />
           ) : (
-            <GroupPanel answer={answer} query={query} group={group} />
+            group !== "" && <GroupPanel key={group} answer={answer} query={query} group={group} />
           )}
         </div>
       )}

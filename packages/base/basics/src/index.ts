@@ -26,4 +26,4 @@ export { sanitizeControlCharacters } from "./sanitize.ts";
 export { Semaphore } from "./semaphore.ts";
 export { firstAfter, SortedIds } from "./sorted-ids.ts";
 export { messageOf, systemCode } from "./thrown.ts";
-export { clockText, firstSecondText, isoTime, timeText } from "./time.ts";
+export { clockText, firstSecondText, isoTime, timeText, utcText } from "./time.ts";

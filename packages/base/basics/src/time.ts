@@ -3,6 +3,11 @@ export function timeText(iso: string): string {
   return iso.slice(0, 19).replace("T", " ");
 }
 
+/** Formats a time for a sentence, which may be read beside local times: `2026-05-04 09:30:12 UTC`. */
+export function utcText(unixMs: bigint | number): string {
+  return `${timeText(isoTime(unixMs))} UTC`;
+}
+
 /** Formats the first whole second of a period like `timeText`, so that it can be asked for as it is printed. */
 export function firstSecondText(fromUnixMs: bigint | number): string {
   return timeText(isoTime(Number(fromUnixMs) + 999));

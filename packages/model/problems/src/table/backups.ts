@@ -1,5 +1,5 @@
 /** The problems of backups. */
-import { count, isoTime, timeText } from "@ringwall/basics";
+import { count, utcText } from "@ringwall/basics";
 import type { OverdueBackup } from "@ringwall/wire";
 import { type ProblemType, single } from "../problem-type.ts";
 
@@ -20,5 +20,5 @@ function describe({ lastUnixMs, ageMs }: OverdueBackup): string {
   if (lastUnixMs === 0n) return "no backup of this store is recorded";
   const days = Math.floor(Number(ageMs) / DAY_MS);
   const age = days === 0 ? "" : `, ${count(days, "day")} ago`;
-  return `the last backup was made ${timeText(isoTime(Number(lastUnixMs)))}${age}`;
+  return `the last backup was made ${utcText(lastUnixMs)}${age}`;
 }

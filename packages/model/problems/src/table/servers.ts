@@ -1,5 +1,5 @@
 /** The problems of NATS, its store and its certificates. */
-import { count, isoTime, timeText } from "@ringwall/basics";
+import { count, utcText } from "@ringwall/basics";
 import { hasQuorum, type ServerReport } from "@ringwall/wire";
 import type { NearExpiry } from "../facts.ts";
 import { type Finding, type ProblemType, single } from "../problem-type.ts";
@@ -130,7 +130,7 @@ function quorumFinding(report: ServerReport | undefined, applies: boolean): Find
 
 function expiryFinding({ kind, name, server, atMs, leftMs, renewal }: NearExpiry): Finding {
   const where = server === undefined ? "" : ` (${server})`;
-  const date = timeText(isoTime(atMs)) + where;
+  const date = utcText(atMs) + where;
   const days = Math.floor(leftMs / DAY_MS);
   const left = days === 0 ? "less than a day" : count(days, "day");
   return {

@@ -1,5 +1,5 @@
 /** The problems of the control plane's services, commits and alerts. */
-import { count, isoTime, sanitizeControlCharacters, timeText } from "@ringwall/basics";
+import { count, sanitizeControlCharacters, utcText } from "@ringwall/basics";
 import {
   type AlertSinkStatus,
   type AlertStatus,
@@ -155,7 +155,7 @@ export const SERVICE_PROBLEMS = {
           ? []
           : {
               subject: `${service} ${instance}`,
-              text: `lost ${count(Number(lost.count), "event")}, the last at ${timeText(isoTime(Number(lost.lastUnixMs)))}`,
+              text: `lost ${count(Number(lost.count), "event")}, the last at ${utcText(lost.lastUnixMs)}`,
               details: [sanitizeControlCharacters(lost.cause)],
             },
       ),
@@ -213,16 +213,14 @@ export function waitingText(waiting: WaitingCommit | undefined): string {
   if (waiting.suspended)
     return `${commit} was restored from a backup and may have been confirmed since, so it is not rolled back`;
   return waiting.problem === ""
-    ? `${commit} will be rolled back at ${timeText(isoTime(confirmByUnixMs))} unless it is confirmed`
+    ? `${commit} will be rolled back at ${utcText(confirmByUnixMs)} unless it is confirmed`
     : `${commit} was not confirmed, and cannot be rolled back: ${sanitizeControlCharacters(waiting.problem)}`;
 }
 
 /** Describes a sink's deliveries. */
 export function sinkText({ problem, deliveredUnixMs, queued, dropped }: AlertSinkStatus): string {
   const delivered =
-    deliveredUnixMs === 0n
-      ? "nothing sent yet"
-      : `last delivery ${timeText(isoTime(deliveredUnixMs))}`;
+    deliveredUnixMs === 0n ? "nothing sent yet" : `last delivery ${utcText(deliveredUnixMs)}`;
   return [
     problem === "" ? delivered : "failing",
     ...(queued === 0 ? [] : [`${count(queued, "notification")} waiting`]),

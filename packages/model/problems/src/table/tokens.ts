@@ -1,5 +1,5 @@
 /** The problems of join tokens. */
-import { isoTime, timeText } from "@ringwall/basics";
+import { utcText } from "@ringwall/basics";
 import type { ProblemType } from "../problem-type.ts";
 
 /** As in `ringwall token list`. */
@@ -13,7 +13,7 @@ export const TOKEN_PROBLEMS = {
     find: ({ expiringTokens = [] }) =>
       expiringTokens.map(({ key, ids, expiresUnixMs }) => ({
         subject: key.slice(0, KEY_PREFIX_LENGTH),
-        text: `the join token for ${ids.join(" ")} expires ${timeText(isoTime(Number(expiresUnixMs)))}`,
+        text: `the join token for ${ids.join(" ")} expires ${utcText(expiresUnixMs)}`,
       })),
     remedy: "if more hosts will join, create a token for the same ids and hand it out",
     command: "token list",

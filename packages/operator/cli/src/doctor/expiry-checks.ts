@@ -1,4 +1,4 @@
-import { isoTime, timeText } from "@ringwall/basics";
+import { utcText } from "@ringwall/basics";
 import { EXPIRY_KINDS, type Expiry, findNearExpiries } from "@ringwall/bus/client";
 import { type Check, ok } from "@ringwall/host-setup/check";
 import { problemChecks } from "./problem-checks.ts";
@@ -8,7 +8,7 @@ export function expiryChecks(expiries: readonly Expiry[], nowMs: number): Check[
   return expiries.flatMap((expiry) => {
     const { kind, atMs, server } = expiry;
     const problems = problemChecks({ expiries: findNearExpiries([expiry], nowMs) });
-    const date = `${timeText(isoTime(atMs))}${server ? ` (${server})` : ""}`;
+    const date = `${utcText(atMs)}${server ? ` (${server})` : ""}`;
     return problems.length > 0 ? problems : ok(EXPIRY_KINDS[kind].name, `valid until ${date}`);
   });
 }

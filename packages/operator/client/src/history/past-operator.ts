@@ -1,5 +1,5 @@
 import { create } from "@bufbuild/protobuf";
-import { isoTime, OperatorError, timeText } from "@ringwall/basics";
+import { OperatorError, utcText } from "@ringwall/basics";
 import {
   CALLS,
   type CallName,
@@ -143,7 +143,7 @@ export class PastOperator implements Operator {
 export const UNOBSERVED = "no gateway answered then, so the agents' states are not known";
 
 function notKnown(unixMs: number, reason: string): OperatorError {
-  const message = `the fleet of ${timeText(isoTime(unixMs))} UTC is not known: ${reason}`;
+  const message = `the fleet of ${utcText(unixMs)} is not known: ${reason}`;
   return new OperatorError("refused", message);
 }
 

@@ -56,6 +56,14 @@ describe.skipIf(NO_BROWSER !== "")("the Changes screen", () => {
 
   afterAll(() => shop?.[Symbol.asyncDispose]());
 
+  it("opens a commit by its id, as `show` does", async () => {
+    const [{ id, sequence }] = (await history()).commits;
+    await open(`&commit=${id.slice(0, 12)}`);
+    await page.getByRole("heading", { name: `Commit ${sequence}`, exact: true }).waitFor();
+    await open("&commit=latest");
+    await page.locator(".note", { hasText: '"latest" is not a commit number or id' }).waitFor();
+  });
+
   it("begins a commit with the lines of `show --flows`, and names the hosts of `trace`", async () => {
     const sequence = `${await head()}`;
     await open(`&commit=${sequence}`);

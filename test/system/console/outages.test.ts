@@ -132,6 +132,10 @@ describe.skipIf(NO_BROWSER !== "")("during an outage, the console", () => {
       await guest.locator(".count-list", { hasText: "SYNCED" }).waitFor({ timeout: NOTICED_MS });
       await guest.getByRole("link", { name: "Changes" }).click();
       await guest.locator(".note", { hasText: "may not call config.commits" }).waitFor();
+      for (const search of ["view=workloads", "view=workloads&id=db-1"]) {
+        await guest.goto(new URL(`/?${search}`, monitors.url).href);
+        await guest.locator(".note", { hasText: "Permission denied" }).waitFor();
+      }
     } finally {
       await guest.close();
       await monitors.stop();

@@ -90,11 +90,7 @@ function Screen() {
     case "workloads":
       return id === "" ? <WorkloadsScreen /> : <WorkloadScreen key={id} id={id} />;
     case "changes":
-      return commit === "" ? (
-        <ChangesScreen />
-      ) : (
-        <CommitScreen key={commit} sequence={Number(commit)} />
-      );
+      return commit === "" ? <ChangesScreen /> : <CommitScreen key={commit} name={commit} />;
     case "flows":
       return <FlowsScreen />;
     case "ask":

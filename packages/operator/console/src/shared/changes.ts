@@ -159,7 +159,7 @@ export interface ChangeQueries {
   };
   readonly reached: { readonly ask: OfCommit; readonly answer: RolloutProgress };
   readonly rollout: { readonly ask: OfCommit; readonly answer: RolloutAnswer };
-  readonly commit: { readonly ask: OfCommit; readonly answer: CommitAnswer };
+  readonly commit: { readonly ask: { readonly name: string }; readonly answer: CommitAnswer };
   readonly effect: {
     readonly ask: OfCommit & { readonly isRequested: boolean };
     readonly answer: EffectAnswer;

@@ -32,6 +32,12 @@ export class CachedValue<Value> {
     return this.#stamp;
   }
 
+  /** Throws DataUnavailableError if there is no value, and a reason for that. */
+  throwIfUnread(): void {
+    if (this.#value === undefined && this.#problem !== undefined)
+      throw new DataUnavailableError(this.#problem);
+  }
+
   /** Stores a value. Pass `isNews = false` for an unchanged value, to keep derived caches valid. */
   set(value: Value, isNews = true): void {
     const isKnown = this.#value !== undefined && this.#problem === undefined;

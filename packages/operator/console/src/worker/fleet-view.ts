@@ -26,7 +26,6 @@ import {
 } from "@ringwall/policy";
 import type { WorkloadStatus } from "@ringwall/wire";
 import type { WorkloadRow } from "../shared/workloads.ts";
-import { DataUnavailableError } from "./cached-value.ts";
 import type { LiveFleet } from "./live-fleet.ts";
 
 const NO_RULES: Configuration = {
@@ -86,10 +85,8 @@ export class FleetView {
    * loading. Throws DataUnavailableError if either could not be read.
    */
   get ruled(): FleetSnapshot | undefined {
-    const { configuration, workloads } = this.#live;
-    const unread = [configuration, workloads].filter(({ value }) => value === undefined);
-    for (const { problem } of unread)
-      if (problem !== undefined) throw new DataUnavailableError(problem);
+    this.#live.configuration.throwIfUnread();
+    this.#live.workloads.throwIfUnread();
     return this.isRuled ? this.estate : undefined;
   }
 

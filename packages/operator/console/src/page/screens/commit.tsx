@@ -9,17 +9,17 @@ import { CommitEffect } from "./commit-effect.tsx";
 import { RolloutStatus } from "./rollout-status.tsx";
 
 /** Shows what one commit opened and closed, its hosts, its diff and the stages of its rollout. */
-export function CommitScreen({ sequence }: { readonly sequence: number }) {
-  const answered = useQuery("commit", { sequence });
+export function CommitScreen({ name }: { readonly name: string }) {
+  const answered = useQuery("commit", { name });
   return (
     <div class="screen commit">
       <p class="path">
         <ViewLink to={{ view: "changes" }}>Changes</ViewLink> /
       </p>
       <div class="head">
-        <h1>Commit {sequence}</h1>
+        <h1>Commit {answered.answer?.commit.sequence ?? name}</h1>
       </div>
-      <QueryResult of={answered} what={`commit ${sequence}`}>
+      <QueryResult of={answered} what={`commit ${name}`}>
         {(answer) => <Commit answer={answer} />}
       </QueryResult>
     </div>

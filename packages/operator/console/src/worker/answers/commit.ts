@@ -28,9 +28,9 @@ export async function effectAnswer(operator: Operator, sequence: number): Promis
   };
 }
 
-/** Reads a commit with what it changed. Throws OperatorError. */
-export async function commitAnswer(operator: Operator, sequence: number): Promise<CommitAnswer> {
-  const { commit, parent } = await findCommit(operator, `${sequence}`);
+/** Reads a commit, by its number or id, with what it changed. Throws OperatorError. */
+export async function commitAnswer(operator: Operator, name: string): Promise<CommitAnswer> {
+  const { commit, parent } = await findCommit(operator, name);
   const [after, before] = await Promise.all([
     readConfigTree(operator, idOf(commit)),
     parent === undefined ? undefined : readConfigTree(operator, idOf(parent)),

@@ -32,6 +32,7 @@ export async function workloadAnswer(
   fleetView: FleetView,
   id: string,
 ): Promise<WorkloadAnswer | undefined> {
+  live.workloads.throwIfUnread();
   const { estate, members } = fleetView;
   if (estate === undefined || members === undefined) return undefined;
   if (live.isReading) return undefined;

@@ -8,13 +8,14 @@ import { isContainer } from "./grouping.ts";
 
 /**
  * Returns one page of the workload list, or undefined until the registry is loaded. Throws DataUnavailableError
- * if too many workloads match.
+ * if the registry cannot be read, or too many workloads match.
  */
 export function workloadsAnswer(
   live: LiveFleet,
   fleetView: FleetView,
   { filter: text, from, count }: Queries["workloads"]["ask"],
 ): WorkloadsAnswer | undefined {
+  live.workloads.throwIfUnread();
   const { members } = fleetView;
   if (members === undefined) return undefined;
   const matched = fleetView.cached("matched", `${fleetView.stamp} ${text}`, () =>

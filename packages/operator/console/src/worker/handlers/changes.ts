@@ -60,7 +60,7 @@ export function changeHandlers(sources: Sources): QueryHandlers<keyof ChangeQuer
     rollout: { stamp: ofRollout, answer: ({ sequence }) => rollouts.read(sequence, ofHead()) },
     commit: {
       stamp: () => unlessLost(ofHead()),
-      answer: ({ sequence }) => commitAnswer(operator, sequence),
+      answer: ({ name }) => commitAnswer(operator, name),
     },
     effect: {
       // The answer is for the commit's time. Today's fleet only tells how long it may take.

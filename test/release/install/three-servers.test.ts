@@ -71,6 +71,22 @@ describe.skipIf(missingPrerequisites(LAN_PROGRAMS).length > 0)(
       await admin.waitFor("ringwall get workloads | grep '2 synced'");
     });
 
+    it("docs/operations/servers.md: the last server's store outlives the other two", async () => {
+      const history = "ringwall history --json | jq -c .commits";
+      await admin.waitFor("ringwall doctor");
+      const before = await admin.run(history);
+      const [last, ...lost] = servers as [Machine, Machine, Machine];
+      for (const server of lost) {
+        await server.run(`cd /etc/ringwall-server && systemctl disable --now *.service &&
+          rm -r /etc/ringwall-server /var/lib/private/ringwall-{nats,control-plane} /var/lib/ringwall-{nats,control-plane}`);
+      }
+      await last.run("systemctl restart ringwall-nats");
+      await admin.run(documented("drill=two-lost", SERVERS));
+      await admin.waitFor("ringwall doctor");
+      expect(await admin.run(history)).toBe(before);
+      await admin.waitFor("ringwall get workloads | grep '2 synced'");
+    });
+
     it("docs/operations/servers.md: a lost server is replaced at a new address", async () => {
       const D = "10.0.0.4";
       const [first, , lost] = servers as [Machine, Machine, Machine];

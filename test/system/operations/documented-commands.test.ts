@@ -87,6 +87,7 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
   "drill=journals": PACKAGES,
   "drill=restore-tar": RESTORE,
   "drill=cluster-restore": RESTORE,
+  "drill=two-lost": PACKAGES,
   "drill=grow-init": RESTORE,
   "drill=grow-copy": RESTORE,
   "drill=grow-switch": RESTORE,

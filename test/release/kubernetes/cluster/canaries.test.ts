@@ -28,10 +28,14 @@ import { retry, run, runDocumented } from "./harness/shell.ts";
 
 const readRoute = async () => (await list<ToolRoute>("httproutes", "-n", "pay"))[0];
 
-/** Both tools get the route and update it, and try again after a conflict. */
+/** Both tools get the route and update it, and try again after a conflict. The server drops fields that it does not know. */
 function update({ spec }: ToolRoute): Promise<string> {
   return retry(async () =>
-    run("kubectl", ["replace", "-f", "-"], JSON.stringify({ ...(await readRoute()), spec })),
+    run(
+      "kubectl",
+      ["replace", "--validate=false", "-f", "-"],
+      JSON.stringify({ ...(await readRoute()), spec }),
+    ),
   );
 }
 

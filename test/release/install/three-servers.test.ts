@@ -51,7 +51,7 @@ describe.skipIf(missingPrerequisites(LAN_PROGRAMS).length > 0)(
       await admin.waitFor("ringwall get workloads | grep '2 synced'");
     });
 
-    it("docs/operations/upgrade-from-older.md: the cluster returns to the newest of its tar copies", async () => {
+    it("CHANGELOG.md: the cluster returns to the newest of its tar copies", async () => {
       const commits = "ringwall history --json | jq -j '.commits | length'";
       const COMMITS = await admin.run(commits);
       for (const server of servers) {

@@ -10,7 +10,7 @@ export interface Row {
   readonly seen: ReadonlyMap<Target, Seen>;
 }
 
-/** Generates docs/operations/faults.md. Faults that were not run keep their row from `former`. */
+/** Generates this folder's README. Faults that were not run keep their row from `former`. */
 export function faultsPage(rows: readonly Row[], former: string): string {
   const kept = former.split("\n");
   const lines = FAULTS.map((fault) => {
@@ -20,8 +20,7 @@ export function faultsPage(rows: readonly Row[], former: string): string {
   return [
     "# Packets during faults",
     "",
-    "One of these faults opens an enforced host: **if nft fails for more than 15 s at boot, the network starts without rules.** The guest here",
-    "is routed and listed in a guests file. [What Ringwall does not protect](../limits-of-protection.md#after-a-failure) has the other cases.",
+    "The guest here is routed and listed in a guests file. [The manual](../../../docs/operations/faults.md) sums up these results, so keep it in step.",
     "",
     "`npm run generate faults` writes this table. It injects each fault into real services and agents, with nftables in network namespaces.",
     "Meanwhile a commit tightens the policy of one host and its guest, loosens that of a second host, and leaves a third alone.",
@@ -32,8 +31,6 @@ export function faultsPage(rows: readonly Row[], former: string): string {
     "|---|---|---|---|",
     ...lines.filter((each) => each !== undefined),
     "",
-    // The sections after the table are written by hand.
-    ...kept.slice(kept.findIndex((each) => each.startsWith("## "))),
   ].join("\n");
 }
 

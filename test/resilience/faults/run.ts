@@ -1,7 +1,7 @@
 /**
  * `.ci/run faults` injects one fault at a time into real hosts and a real control plane, and prints
  * whether denied traffic got through to each kind of host, and to a guest. With `--write` it updates
- * docs/operations/faults.md, keeping the rows of faults that were not run. Exits with 1 if a change never
+ * this folder's README, keeping the rows of faults that were not run. Exits with 1 if a change never
  * took effect, or if a denied packet got through, unless the fault is known to open hosts.
  *
  * It then injects two faults at a time, and checks that no command reports success for an open host.
@@ -11,7 +11,6 @@ import { join } from "node:path";
 import { eventually } from "@ringwall/testkit";
 import { readFlags } from "../../support/flags.ts";
 import { kernelObstacle } from "../../support/kernel/obstacle.ts";
-import { ROOT } from "../../support/plane/paths.ts";
 import { FAULTS, type Fault } from "./faults.ts";
 import { faultsPage, type Row } from "./faults-page.ts";
 import { endsDeniedConnections } from "./flushed-connections.ts";
@@ -20,7 +19,7 @@ import { PacketWatch } from "./packet-watch.ts";
 import { nameOf, openEstate, pairs, tellsTheTruth } from "./truth.ts";
 
 const USAGE = "usage: faults [--only TEXT]... [--write]\n";
-const PAGE = join(ROOT, "docs", "operations", "faults.md");
+const PAGE = join(import.meta.dirname, "README.md");
 /** How long a fault lasts after the change is submitted, unless the change takes effect sooner. */
 const HOLD_MS = 10_000;
 /** Allowed before the change, denied after it. */

@@ -38,9 +38,8 @@ export function askedFiles(page: string): AskedFile[] {
   return [...readPage(page).matchAll(ASKED)].map(([, name = "", text = ""]) => ({ name, text }));
 }
 
-/** Returns the distinct inline `ringwall` commands of all pages except the generated help. */
+/** Returns the distinct inline `ringwall` commands of all pages. */
 export function namedCommands(): string[] {
-  const pages = PAGES.filter((page) => page !== "docs/reference/cli.md");
-  const found = pages.flatMap((page) => [...readPage(page).matchAll(INLINE)]);
+  const found = PAGES.flatMap((page) => [...readPage(page).matchAll(INLINE)]);
   return [...new Set(found.map(([, command = ""]) => command))].sort();
 }

@@ -12,6 +12,7 @@ export const PAGES = globSync(
     "packages/**/*.md",
     "services/**/*.md",
     "test/*.md",
+    "test/{bench,resilience/faults}/README.md",
   ],
   { cwd: ROOT, exclude: (path) => String(path).includes("node_modules") },
 ).sort();

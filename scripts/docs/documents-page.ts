@@ -213,19 +213,23 @@ function annotations(): string[] {
   ];
 }
 
+/** The keys of manifests and targets that examples/ignition/README.md describes instead. */
+const IGNITION_KEYS = /^(?:type_rules|os|path_budget|\w*tag_providers)$/;
+
 function repository(): string[] {
   const files = [
     ["manifest.yaml", "packages/model/declared/src/manifest/manifest.ts", "ManifestKeys"],
     ["targets/ENV.yaml", "packages/model/declared/src/manifest/target.ts", "TargetKeys"],
   ] as const;
   return files.flatMap(([title, source, name]) => {
-    const interfaces = readInterfaces(source);
+    const { comment = "", members = [] } = readInterfaces(source).get(name) ?? {};
+    const own = members.filter((member) => !IGNITION_KEYS.test(member.name));
     return [
       `## ${title}`,
       "",
-      interfaces.get(name)?.comment ?? "",
+      `${comment} [Ignition](../../examples/ignition/README.md#keys-for-ignition) has further keys.`,
       "",
-      ...tables(name, interfaces),
+      ...tables(name, new Map([[name, { comment, members: own }]])),
     ];
   });
 }

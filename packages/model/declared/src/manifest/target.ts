@@ -16,11 +16,11 @@ export interface Target {
   readonly excludeTagProviders: readonly string[];
 }
 
-/** Which gateway serves an environment, and where it runs: `targets/<env>.yaml`. */
+/** Which folder below `gateways/` an environment uses: `targets/<env>.yaml`. */
 interface TargetKeys {
   /** 1. */
   schema_version: 1;
-  /** Name of its folder below `gateways/`. */
+  /** Name of that folder. */
   gateway: string;
   /** The file's name, without its extension. */
   environment: string;

@@ -1,5 +1,6 @@
-import { isUtf8 } from "node:buffer";
 import { hash } from "node:crypto";
+
+const UTF8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
 /**
  * The bytes of one file. They may contain secrets, so they are held in a private field that
@@ -34,10 +35,11 @@ export class Content {
 
   /** Decodes the bytes, keeping any byte order mark. Returns undefined for invalid UTF-8. */
   text(): string | undefined {
-    if (!isUtf8(this.#bytes)) return undefined;
-    return Buffer.from(this.#bytes.buffer, this.#bytes.byteOffset, this.#bytes.byteLength).toString(
-      "utf8",
-    );
+    try {
+      return UTF8.decode(this.#bytes);
+    } catch {
+      return undefined;
+    }
   }
 
   equals(other: Content): boolean {

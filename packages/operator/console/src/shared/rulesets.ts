@@ -39,10 +39,10 @@ export interface RulesetQueries {
     readonly ask: { readonly name: string; readonly rule: string };
     readonly answer: RulesetAnswer;
   };
-  /** `path` is absent for a ruleset that stands for a cluster's policy. */
+  /** `path` and `owner` are absent for a ruleset that stands for a cluster's policy. */
   readonly rulesetSource: {
     readonly ask: { readonly name: string };
-    readonly answer: { readonly text: string; readonly path?: string };
+    readonly answer: { readonly text: string; readonly path?: string; readonly owner?: string };
   };
   readonly lastCommit: { readonly ask: { readonly name: string }; readonly answer: LastCommit };
 }

@@ -78,10 +78,11 @@ function Source({ name }: { readonly name: string }) {
     <section class="ruleset-source">
       <h2>Current text</h2>
       <QueryResult of={answered} what="the text">
-        {({ text, path }) => (
+        {({ text, path, owner }) => (
           <>
             <p class="caption">
               {path ?? "Ringwall's translation. To change it, edit the policy in the cluster."}
+              {owner === undefined ? null : <span class="owner">, owner: {owner}</span>}
             </p>
             <pre class="yaml">{text}</pre>
           </>

@@ -15,12 +15,14 @@ import {
   ruleText,
   withDeadline,
 } from "@ringwall/client";
+import { ownerText } from "@ringwall/declared/ledger";
 import { formatSelector, matches } from "@ringwall/labels";
 import {
   authoredRules,
   DEFAULT_PRIORITY,
   expiringRulesOf,
   findQuarantines,
+  pathOf,
   type RulesetSpec,
 } from "@ringwall/policy";
 import type {
@@ -31,6 +33,7 @@ import type {
 } from "../../shared/rulesets.ts";
 import { DataUnavailableError } from "../cached-value.ts";
 import type { FleetView } from "../fleet-view.ts";
+import { readOwners } from "./owners.ts";
 
 const ROWS_SHOWN = 200;
 const MEMBERS_SHOWN = 200;
@@ -120,13 +123,21 @@ export function rulesetAnswer(
   };
 }
 
-/** Reads a ruleset's text. Throws OperatorError. */
+/** Reads a ruleset's text and owner. Throws OperatorError. */
 export async function rulesetSourceAnswer(
   operator: Operator,
   { ruled }: FleetView,
   name: string,
 ): Promise<RulesetQueries["rulesetSource"]["answer"] | undefined> {
-  return ruled && readRulesetSource(operator, ruled.tree, findRuleset(ruled, name));
+  if (ruled === undefined) return undefined;
+  const spec = findRuleset(ruled, name);
+  const source = await readRulesetSource(operator, ruled.tree, spec);
+  const { head } = ruled.tree;
+  if (head === undefined || source.path === undefined) return source;
+  // The text is shown also if the store has lost a ledger.
+  const owners = await readOwners(operator, head).catch(() => undefined);
+  const path = pathOf({ kind: "Ruleset", spec });
+  return { ...source, owner: owners ? ownerText(owners.ownerOf(path)) : "unknown" };
 }
 
 /** Finds the commit that last changed a ruleset. Throws OperatorError. */

@@ -22,14 +22,12 @@ const RECORDING_DELAY_MS = 60_000;
 
 /**
  * Computes what a stored commit has opened and closed. Unlike a preview, this does not delay the commit.
- * `base` is the head that it was made on, if there was one. `weakened` has the hosts that it took out of
- * enforced mode; by default, those that its documents no longer enforce. Throws OperatorError.
+ * `base` is the head that it was made on, if there was one. Throws OperatorError.
  */
 export async function effectOfCommit(
   operator: Operator,
   base: Inputs | undefined,
   commit: Inputs,
-  weakened?: readonly string[],
 ): Promise<ConnectionEffect> {
   // A commit needs no registrar, so do not wait for one that is down.
   unwrapResponse(
@@ -51,7 +49,7 @@ export async function effectOfCommit(
   const documents = { before, after: tree.configuration, tree, lost: [] };
   const unixMs = newer.commit && Number(newer.commit.timeUnixMs);
   const sides = await mergeBeforeAfter(operator, documents, model, unixMs);
-  return effectOnFleet(sides, model, weakened);
+  return effectOnFleet(operator, newer.commit, sides, model);
 }
 
 /** A past commit's effect, and the fleet that it was computed for. */
@@ -60,13 +58,19 @@ export interface PastEffect extends ConnectionEffect {
   readonly fleetUnixMs: number;
 }
 
+/** Reads the fleet of a commit's time. Throws OperatorError, also if it is not known. */
+export function fleetOfCommit(live: Operator, commit: CommitSummary): Promise<PastOperator> {
+  return PastOperator.open(live, Number(commit.timeUnixMs), RECORDING_DELAY_MS);
+}
+
 /** Computes a past commit's effect on the workloads of its time. Throws OperatorError, also if those are not known. */
 export async function pastEffect(
   live: Operator,
   { commit, parent }: FoundCommit,
+  known?: PastOperator,
 ): Promise<PastEffect> {
   const unixMs = Number(commit.timeUnixMs);
-  const operator = await PastOperator.open(live, unixMs, RECORDING_DELAY_MS);
+  const operator = known ?? (await fleetOfCommit(live, commit));
   const filesOf = async (at: CommitSummary | undefined) =>
     readParsedFiles(operator, at ? (await readConfigTree(operator, idOf(at))).files : []);
   const { configuration: older } = await filesOf(parent);
@@ -77,27 +81,36 @@ export async function pastEffect(
   // The commit that marks a deadline changes nothing but the time.
   const isDeadline = parent !== undefined && JSON.stringify(was) === JSON.stringify(after);
   const before = isDeadline ? merge(older, Number(parent.timeUnixMs)) : was;
-  const effect = effectOnFleet(
+  const effect = await effectOnFleet(
+    live,
+    commit,
     { before, after, tree, lost: [] },
     new FleetModel(workloads, statuses),
   );
   return { ...effect, fleetSize: workloads.length, fleetUnixMs };
 }
 
-function effectOnFleet(
+/** The registry's `enforced` marks in `model` may be from before the commit, or may follow from it already. */
+async function effectOnFleet(
+  operator: Operator,
+  commit: CommitSummary | undefined,
   sides: Configurations,
   model: FleetModel,
-  weakened?: readonly string[],
-): ConnectionEffect {
-  const specs = model.workloads;
-  const [then, now] = [enforcedBy(sides.before, specs), enforcedBy(sides.after, specs)];
-  const released = new Set(weakened ?? [...then].filter((id) => !now.has(id)));
-  // The registry may already have the marks that follow from this commit.
-  const workloads = specs.map((spec) => {
-    if (released.has(spec.id)) return { ...spec, enforced: true };
-    return now.has(spec.id) ? { ...spec, enforced: false } : spec;
+): Promise<ConnectionEffect> {
+  const sequence = commit?.inputs?.configSequence ?? 0n;
+  const weakened = new Set(commit?.weakens ? await readWeakened(operator, sequence) : []);
+  const declared = enforcedBy(sides.after, model.workloads);
+  const workloads = model.workloads.map((spec) => {
+    if (weakened.has(spec.id)) return { ...spec, enforced: true };
+    const markedAt = model.records.get(spec.id)?.enforcedAt?.configSequence ?? 0n;
+    return declared.has(spec.id) && markedAt >= sequence ? { ...spec, enforced: false } : spec;
   });
-  return computeConnectionEffect({ ...sides, workloads, model }, [...released]);
+  return computeConnectionEffect({ ...sides, workloads, model }, [...weakened]);
+}
+
+async function readWeakened(operator: Operator, configSequence: bigint): Promise<string[]> {
+  const answer = await operator.call("config.trace", { configSequence, onlyWeakens: true });
+  return unwrapResponse("config.trace", answer).weakens;
 }
 
 function checkSize({ length }: readonly unknown[], what: string): void {

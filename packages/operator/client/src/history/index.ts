@@ -1,5 +1,5 @@
 export { readAudit } from "./audit.ts";
-export { effectOfCommit, pastEffect } from "./commit-effect.ts";
+export { effectOfCommit, fleetOfCommit, pastEffect } from "./commit-effect.ts";
 export { type CommitTrace, type TracedWorkload, traceCommit } from "./commit-trace.ts";
 export {
   type CommitList,

@@ -7,9 +7,13 @@ export const INEXACT_TRACE_TEXT =
   "incomplete or belong to later changes";
 
 /** Describes a commit's rollout in a few words. */
-export function rolloutText({ rollout, workloads }: CommitTrace): string {
+export function rolloutText({ rollout, workloads, isExact }: CommitTrace): string {
   const { state, hosts, acked } = rollout;
   const progress = `${acked} of ${count(hosts, "host")}`;
+  // Without the commit's own records, the gateways may have counted the whole fleet.
+  if (!isExact && state === "converged") return "on every host";
+  if (!isExact && hosts > acked && (state === "offline" || state === "under-way"))
+    return `${count(hosts - acked, "host")} may lack it`;
   switch (state) {
     case "converged":
       if (hosts > 0) return count(hosts, "host");

@@ -115,6 +115,8 @@ export interface CommitAnswer {
   readonly commit: CommitRow;
   readonly files: readonly {
     readonly path: string;
+    /** Such as `repo shop`, or `nobody`. */
+    readonly owner: string;
     readonly change: Change;
     /** Diff lines, each prefixed with `+`, `-` or a space. */
     readonly diff: readonly string[];

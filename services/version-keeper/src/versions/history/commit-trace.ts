@@ -18,13 +18,14 @@ interface Step {
 /** Handles `config.trace`: follows a commit through RENDERED and VERSIONS. */
 export function* traceCommit(
   context: KeeperContext,
-  { configSequence, after }: TraceCommitRequest,
+  { configSequence, after, onlyWeakens }: TraceCommitRequest,
 ): Task<CallResponseInit<"config.trace">> {
   const record = yield* readAt("CONFIG", Math.max(1, Number(configSequence)));
   const content = record === undefined ? undefined : readConfigRecord(record);
   if (record === undefined || content?.case !== "commit") {
     throw new ApiFailure("not_found", `CONFIG has no commit ${configSequence}`);
   }
+  if (onlyWeakens) return { weakens: content.value.weakens };
   const { timeUnixMs } = record;
   const renderedUnixMs = yield* renderedAt(context, configSequence, timeUnixMs);
   const { versionedUnixMs, steps } = yield* versionedAt(context, configSequence, timeUnixMs);

@@ -146,9 +146,8 @@ async function findConnections(
   if (unchanged || inputs === undefined || (edits === 0 && !isRejection)) return {};
   if (session.interrupted.aborted) return {};
   try {
-    const weakened = isRejection ? undefined : modes.weakened;
     const base = change.base.head?.inputs;
-    return { effect: await effectOfCommit(await session.operator(), base, inputs, weakened) };
+    return { effect: await effectOfCommit(await session.operator(), base, inputs) };
   } catch (error) {
     if (!(error instanceof OperatorError)) throw error;
     const command = `ringwall show ${inputs.configSequence} --flows`;

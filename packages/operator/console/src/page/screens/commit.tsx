@@ -56,10 +56,11 @@ function Commit({ answer: { commit, files, moreFiles } }: { readonly answer: Com
           Changed files <Command command={`show ${commit.sequence}`} />
         </h2>
         {files.length === 0 ? <p class="empty">No file changed.</p> : null}
-        {files.map(({ path, change, diff }) => (
+        {files.map(({ path, owner, change, diff }) => (
           <details key={path} open={files.length <= 4}>
             <summary>
-              <span class={`change ${change}`}>{change}</span> {path}
+              <span class={`change ${change}`}>{change}</span> {path}{" "}
+              <span class="caption owner">owner: {owner}</span>
             </summary>
             <Diff lines={diff} />
           </details>

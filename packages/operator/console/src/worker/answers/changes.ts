@@ -97,7 +97,7 @@ export async function changesAnswer(
 }
 
 /** Throws if no registrar answers. The watch that loads the fleet would wait for one silently. */
-export async function checkRegistrar(operator: Operator): Promise<undefined> {
+async function checkRegistrar(operator: Operator): Promise<undefined> {
   unwrapResponse("workload.list", await operator.call("workload.list", { limit: 1 }));
 }
 

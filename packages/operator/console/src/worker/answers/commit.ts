@@ -2,6 +2,7 @@ import {
   type ConfigTree,
   effectSections,
   findCommit,
+  fleetOfCommit,
   idOf,
   type LiveFile,
   type Operator,
@@ -9,17 +10,29 @@ import {
   readConfigTree,
   readTexts,
 } from "@ringwall/client";
+import { ownerText } from "@ringwall/declared/ledger";
 import { toHex } from "@ringwall/wire";
-import type { Change, CommitAnswer, EffectAnswer } from "../../shared/changes.ts";
+import type { Change, ChangeQueries, CommitAnswer, EffectAnswer } from "../../shared/changes.ts";
 import { lineDiff } from "../line-diff.ts";
 import { commitRow } from "./changes.ts";
+import { readOwners } from "./owners.ts";
 
 const FILES_SHOWN = 40;
 const EFFECT_LINES_SHOWN = 20;
+/** Above this many workloads, a commit's effect is computed only on request: it occupies the worker. */
+const MAX_AUTOMATIC_WORKLOADS = 5_000;
 
 /** Computes what `ringwall show --flows` prints for a commit. Throws OperatorError. */
-export async function effectAnswer(operator: Operator, sequence: number): Promise<EffectAnswer> {
-  const effect = await pastEffect(operator, await findCommit(operator, `${sequence}`));
+export async function effectAnswer(
+  operator: Operator,
+  { sequence, isRequested }: ChangeQueries["effect"]["ask"],
+): Promise<EffectAnswer> {
+  const found = await findCommit(operator, `${sequence}`);
+  const then = await fleetOfCommit(operator, found.commit);
+  const fleetSize = then.fleet.workloads.length;
+  if (fleetSize > MAX_AUTOMATIC_WORKLOADS && !isRequested)
+    return { state: "on-request", fleetSize };
+  const effect = await pastEffect(operator, found, then);
   return {
     state: "computed",
     sections: effectSections(effect, EFFECT_LINES_SHOWN),
@@ -31,7 +44,9 @@ export async function effectAnswer(operator: Operator, sequence: number): Promis
 /** Reads a commit, by its number or id, with what it changed. Throws OperatorError. */
 export async function commitAnswer(operator: Operator, name: string): Promise<CommitAnswer> {
   const { commit, parent } = await findCommit(operator, name);
-  const [after, before] = await Promise.all([
+  const [owners, after, before] = await Promise.all([
+    // A commit is shown also if the store has lost a ledger.
+    readOwners(operator, commit).catch(() => undefined),
     readConfigTree(operator, idOf(commit)),
     parent === undefined ? undefined : readConfigTree(operator, idOf(parent)),
   ]);
@@ -40,6 +55,7 @@ export async function commitAnswer(operator: Operator, name: string): Promise<Co
   const files = await Promise.all(
     visible.map(async ({ name, older, newer }) => ({
       path: name,
+      owner: owners ? ownerText(owners.lastOwnerOf((newer ?? older)?.path ?? "")) : "unknown",
       change: changeOf(older, newer),
       diff: lineDiff(await textOf(operator, older), await textOf(operator, newer)),
     })),

@@ -1,7 +1,7 @@
 import { OperatorError } from "@ringwall/basics";
 import { idOf, shortHex } from "@ringwall/client";
-import type { ChangeQueries, EffectAnswer } from "../../shared/changes.ts";
-import { changesAnswer, checkRegistrar, commitsAnswer, eventsAnswer } from "../answers/changes.ts";
+import type { ChangeQueries } from "../../shared/changes.ts";
+import { changesAnswer, commitsAnswer, eventsAnswer } from "../answers/changes.ts";
 import { commitAnswer, effectAnswer } from "../answers/commit.ts";
 import { RolloutReader } from "../answers/rollout.ts";
 import { createStamps, type QueryHandlers, type Sources } from "./sources.ts";
@@ -9,8 +9,6 @@ import { createStamps, type QueryHandlers, type Sources } from "./sources.ts";
 /** No watch covers the rollouts of older commits or the audit log, so they are polled. */
 const ROLLOUT_POLL_MS = 4_000;
 const LIST_POLL_MS = 15_000;
-/** Above this many workloads, a commit's effect is computed only on request: it occupies the worker. */
-const MAX_AUTOMATIC_WORKLOADS = 5_000;
 
 /** The queries of the Changes screen. */
 export function changeHandlers(sources: Sources): QueryHandlers<keyof ChangeQueries> {
@@ -63,17 +61,8 @@ export function changeHandlers(sources: Sources): QueryHandlers<keyof ChangeQuer
       answer: ({ name }) => commitAnswer(operator, name),
     },
     effect: {
-      // The answer is for the commit's time. Today's fleet only tells how long it may take.
-      stamp: () =>
-        unlessLost(`${ofGeneration()} ${live.workloads.value?.isWhole || every(ROLLOUT_POLL_MS)}`),
-      answer: async ({ sequence, isRequested }): Promise<EffectAnswer | undefined> => {
-        const { value } = live.workloads;
-        if (value?.isWhole !== true) return checkRegistrar(operator);
-        const fleetSize = value.byId.size;
-        if (fleetSize > MAX_AUTOMATIC_WORKLOADS && !isRequested)
-          return { state: "on-request", fleetSize };
-        return effectAnswer(operator, sequence);
-      },
+      stamp: () => unlessLost(ofGeneration()),
+      answer: (ask) => effectAnswer(operator, ask),
     },
   };
 }

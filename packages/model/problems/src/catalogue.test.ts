@@ -101,6 +101,18 @@ it("names an enforced host that has a key, but has never connected, once", () =>
   ]);
 });
 
+it("a quarantine is critical only if its workload's agent stays without it", () => {
+  const nameOf = (status: WorkloadStatus | undefined) =>
+    findProblems({ quarantines: [{ id: "a", status }] }).map(({ name }) => name);
+  const { SYNCED, PENDING, REMOVED, DEGRADED } = AgentState;
+  for (const state of [SYNCED, PENDING, REMOVED])
+    expect(nameOf(offline("a", { state }))).toEqual(["quarantine"]);
+  expect(nameOf(undefined)).toEqual(["quarantine"]);
+  expect(nameOf(offline("a", { ackedVersion: 2n }))).toEqual(["quarantine"]);
+  for (const status of [offline("a"), offline("a", { state: DEGRADED, detail: "nft failed" })])
+    expect(nameOf(status)).toEqual(["quarantine-not-in-force"]);
+});
+
 it("an overdue backup is named with its age", () => {
   const last = { lastUnixMs: BigInt(Date.UTC(2030, 0, 1, 12)), ageMs: 300_000_000n };
   expect(issues({ overdueBackup: create(OverdueBackupSchema, last) })).toEqual([
@@ -115,7 +127,7 @@ it("finds nothing without facts", () => {
 describe("what releases promise", () => {
   it("doctor and status --check fail for every problem but these", () => {
     const rows = Object.entries(PROBLEMS);
-    expect(rows.flatMap(([name, { severity }]) => (severity === "warning" ? name : []))).toEqual([
+    expect(rows.flatMap(([name, { severity }]) => (severity === "critical" ? [] : name))).toEqual([
       "expiring",
       "flows-unresponsive",
       "journals",
@@ -132,6 +144,8 @@ describe("what releases promise", () => {
       "file-backend",
       "unsupported-agent",
       "kept",
+      "quarantine",
+      "unmatched",
       "route-panicking",
       "route-fallback",
       "route-share-refused",

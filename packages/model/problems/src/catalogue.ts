@@ -4,6 +4,7 @@ import { BACKUP_PROBLEMS } from "./table/backups.ts";
 import { HISTORY_PROBLEMS } from "./table/history.ts";
 import { KUBERNETES_PROBLEMS } from "./table/kubernetes.ts";
 import { ROUTE_PROBLEMS } from "./table/routes.ts";
+import { RULE_PROBLEMS } from "./table/rules.ts";
 import { SERVER_PROBLEMS } from "./table/servers.ts";
 import { SERVICE_PROBLEMS } from "./table/services.ts";
 import { TOKEN_PROBLEMS } from "./table/tokens.ts";
@@ -17,6 +18,7 @@ const TABLE = {
   ...TOKEN_PROBLEMS,
   ...KUBERNETES_PROBLEMS,
   ...WORKLOAD_PROBLEMS,
+  ...RULE_PROBLEMS,
   ...ROUTE_PROBLEMS,
 };
 

@@ -57,6 +57,14 @@ export interface Facts {
   readonly records?: ReadonlyMap<string, WorkloadRecord> | undefined;
   /** The workloads that stay enforced although the inventory gives them a weaker mode. */
   readonly kept?: readonly { readonly id: string; readonly keptThough: string }[] | undefined;
+  /** The quarantined workloads, each with its status if a gateway has one. */
+  readonly quarantines?:
+    | readonly { readonly id: string; readonly status: WorkloadStatus | undefined }[]
+    | undefined;
+  /** The selectors that match no workload, each with the path of its document and its field. */
+  readonly unmatched?:
+    | readonly { readonly unit: string; readonly path: string; readonly message: string }[]
+    | undefined;
   readonly freezes?: readonly LeaseFreeze[] | undefined;
   readonly kubernetes?: ClusterStatus | undefined;
   readonly routes?: RouteProblems | undefined;

@@ -9,6 +9,7 @@ export {
 } from "./catalogue.ts";
 export type { ClusterStatus, Facts, NearExpiry } from "./facts.ts";
 export type { ProblemType } from "./problem-type.ts";
+export { quarantineText } from "./table/rules.ts";
 export {
   adviceForHold,
   findDownServices,

@@ -9,8 +9,8 @@ export interface ProblemType {
   readonly topic: string;
   /** Its subject in `ringwall doctor`, if that is not `topic`. */
   readonly component?: string;
-  /** `doctor` and `status --check` exit with 6 for a critical problem. */
-  readonly severity: "critical" | "warning";
+  /** `doctor` and `status --check` exit with 6 for a critical problem. `doctor` shows no notice. */
+  readonly severity: "critical" | "warning" | "notice";
   /** What its subjects are, if the console has a screen for them. */
   readonly about?: "workload" | "service";
   readonly find: (facts: Facts) => readonly Finding[];
@@ -37,6 +37,8 @@ export interface Finding {
   readonly details?: readonly string[];
   /** Replaces the row's remedy with one that fits this case. */
   readonly remedy?: string;
+  /** Replaces the row's command. */
+  readonly command?: string;
   /** Replaces the row's component. */
   readonly component?: string;
   /** Its id in an alert, if that is not `subject`. */

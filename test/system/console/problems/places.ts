@@ -22,6 +22,8 @@ const OWN_REMEDIES: readonly ProblemName[] = [
   "kept",
 ];
 
+const TONES = { critical: "bad", warning: "warn", notice: "quiet" } as const;
+
 export type Place = "status" | "check" | "doctor" | "console" | "alert";
 
 export interface Expectation {
@@ -130,9 +132,7 @@ export class Places implements AsyncDisposable {
       await expect.poll(() => this.#doctorLines(verdict), WAIT).toContain(mention);
     }
     if (shows("console")) {
-      const kind = this.page.locator(`.kind.${type.severity === "critical" ? "bad" : "warn"}`, {
-        hasText: type.title,
-      });
+      const kind = this.page.locator(`.kind.${TONES[type.severity]}`, { hasText: type.title });
       const texts = () => this.page.locator(".needs li", { has: kind }).allTextContents();
       await expect.poll(async () => (await texts()).join("\n"), WAIT).toContain(mention);
     }
@@ -147,7 +147,7 @@ export class Places implements AsyncDisposable {
     }
   }
 
-  /** Waits until no place shows any problem but `lasting`, such as `file-backend`. */
+  /** Waits until no place shows any problem but notices and `lasting`, such as `file-backend`. */
   async expectHealthy(...lasting: ProblemName[]): Promise<void> {
     const titles = lasting.map((name) => PROBLEMS[name].title);
     const shown = async () => {
@@ -156,7 +156,7 @@ export class Places implements AsyncDisposable {
     };
     await expect.poll(shown, WAIT).toEqual([]);
     await expect.poll(() => this.check(), WAIT).toMatchObject({ code: 0 });
-    const remedies = lasting.map((name) => PROBLEMS[name].remedy);
+    const remedies = [...lasting, "unmatched" as const].map((name) => PROBLEMS[name].remedy);
     const advice = async () => {
       const { stdout } = await this.plane.ringwall(["status"]);
       return (stdout.match(/(?<=^ +→ ).*/gm) ?? []).filter((line) => !remedies.includes(line));

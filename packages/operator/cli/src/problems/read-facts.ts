@@ -69,9 +69,14 @@ export async function readHealthFacts(operator: Operator, survey: Survey): Promi
   const records = (keylessWorkloads(services)?.workloads ?? []).map(({ id, leased }) =>
     create(WorkloadRecordSchema, { id, leased, enforced: true }),
   );
+  const { quarantined = [] } = latestRenderSummary(services) ?? {};
+  const statuses = await Promise.all([
+    readSuspectStatuses(operator, services),
+    listStatusOf(operator, quarantined),
+  ]);
   return {
     ...surveyFacts(survey),
-    ...workloadFacts(await readSuspectStatuses(operator, services)),
+    ...workloadFacts(unique(statuses.flat()), quarantined),
     // A host that has a key needs no record: the gateway says whether it is enforced.
     records: new Map(records.map((record) => [record.id, record])),
   };
@@ -94,8 +99,9 @@ export async function readFacts(
     offline === 0 ? [] : listStatus(operator, [], [AgentState.OFFLINE], MAX_OFFLINE_CHECKED),
     readFleetSummary(operator, services, head?.inputs?.configSequence ?? 0n).catch(asUnknown),
   ]);
-  const statuses = unique([...suspect, ...absent]);
-  const workloads = workloadFacts(statuses);
+  const { quarantined = [] } = fleet ?? {};
+  const statuses = unique([...suspect, ...absent, ...(await listStatusOf(operator, quarantined))]);
+  const workloads = workloadFacts(statuses, quarantined);
   const behind = (workloads.behind ?? []).map(({ workload }) => workload);
   return {
     ...surveyFacts(survey),
@@ -123,6 +129,7 @@ function listUnread(
   const hasCommit = ready("version-keeper").some(({ inputs }) => inputs !== undefined);
   const keyless = keylessWorkloads(services);
   const unlisted = keyless === undefined ? 0 : keyless.count - keyless.workloads.length;
+  const unlistedQuarantines = rendered ? rendered.quarantineCount - rendered.quarantined.length : 0;
   return [
     isClustered &&
       servers === undefined &&
@@ -132,6 +139,7 @@ function listUnread(
       rendered === undefined &&
       "the routes, because no renderer has rendered a commit",
     unlisted > 0 && `${count(unlisted, "more enforced workload")} for which no agent can connect`,
+    unlistedQuarantines > 0 && count(unlistedQuarantines, "more quarantine"),
   ].filter((text) => text !== false);
 }
 
@@ -153,12 +161,20 @@ async function readSuspectStatuses(
   const lists = await Promise.all([
     listStatus(operator, [], listedStates(heldReason), MAX_FAULTY_CHECKED),
     listStatus(operator, [], [AgentState.PENDING], maxPending),
-    keyless.length === 0 ? [] : listStatus(operator, keyless),
+    listStatusOf(operator, keyless),
     listStatusPages(operator, { missingAgents: true }),
     listStatusPages(operator, { unsupportedAgents: true }),
     listStatusPages(operator, { notEnforcing: true }),
   ]);
   return unique(lists.flat());
+}
+
+/** To `listStatus`, no ids mean all workloads. */
+async function listStatusOf(
+  operator: Operator,
+  ids: readonly string[],
+): Promise<readonly WorkloadStatus[]> {
+  return ids.length === 0 ? [] : listStatus(operator, ids);
 }
 
 /** Returns the states that `status` lists. A hold makes every agent HELD, so only its cause is reported. */

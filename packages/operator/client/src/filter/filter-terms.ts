@@ -1,6 +1,6 @@
 import { expandPrefixes, matchesDomain, normalizeDomain } from "@ringwall/addresses";
 import { OperatorError } from "@ringwall/basics";
-import { containsCidr, isAddress, isCidr } from "@ringwall/policy";
+import { containsCidr, isAddress, isCidr, QUARANTINE_LABEL } from "@ringwall/policy";
 import { readPrefixes } from "../text/read-prefixes.ts";
 
 /** The fields that a filter can match. The remote end of a flow may be no workload, with an empty id. */
@@ -79,6 +79,7 @@ export function matchesWord(word: FilterWord, subject: FilterableWorkload): bool
   }
   if (id === word.id || names.some((name) => matchesDomain(word.domain, name))) return true;
   if (word.kind === "id") return false;
+  if (word.id === "quarantined" && Object.hasOwn(subject.labels, QUARANTINE_LABEL)) return true;
   // `example.com` must not match the id of the node `n1.example.com`.
   const isDomain = word.domain.includes(".") && !word.domain.includes("/");
   return node === word.id || (!isDomain && id.includes(word.id));

@@ -12,7 +12,7 @@ import type { FleetSummary } from "./summaries.ts";
  */
 export async function readClusterStatus(
   operator: Operator,
-  fleet: Omit<FleetSummary, "kept">,
+  fleet: Pick<FleetSummary, "followsCluster" | "clusterHoldReason">,
   known?: Configuration,
 ): Promise<ClusterStatus | undefined> {
   if (!fleet.followsCluster) return undefined;

@@ -31,11 +31,19 @@ export function renderFacts(summary: RenderSummary | undefined): Facts {
   return { routes: summary?.routes, annotations: summary };
 }
 
-/** Returns what delivery states show. Each workload must be listed once. */
-export function workloadFacts(statuses: readonly WorkloadStatus[]): Facts {
+/** Returns what delivery states show. Each workload must be listed once, also the `quarantined` ones. */
+export function workloadFacts(
+  statuses: readonly WorkloadStatus[],
+  quarantined: readonly string[] = [],
+): Facts {
+  const ids = new Set(quarantined);
+  const isolated = new Map(
+    statuses.filter(({ workload }) => ids.has(workload)).map((each) => [each.workload, each]),
+  );
   const absent = statuses.filter(({ state }) => state === AgentState.OFFLINE);
   return {
     agents: statuses,
+    quarantines: quarantined.map((id) => ({ id, status: isolated.get(id) })),
     behind: absent.filter(isOfflineAndBehind),
     missingAgents: absent.flatMap((status) => {
       const { absence } = status;

@@ -1,5 +1,11 @@
 /** Reads what `ringwall status` shows from the services' summaries, or in full if they have none. */
-import { clusterHoldReason, DOCUMENT_TYPES, followsCluster, POLICY_MODULE } from "@ringwall/policy";
+import {
+  clusterHoldReason,
+  DOCUMENT_TYPES,
+  findQuarantines,
+  followsCluster,
+  POLICY_MODULE,
+} from "@ringwall/policy";
 import type { RenderSummary, ServiceStatusResponse } from "@ringwall/wire";
 import { type FleetSnapshot, readFleet } from "../fleet/fleet.ts";
 import { keptReason, type WorkloadView } from "../fleet/inventory-view.ts";
@@ -19,6 +25,7 @@ export interface HeadSummary extends Omit<LiveTree, "files"> {
 export interface FleetSummary extends Pick<RenderSummary, "followsCluster" | "clusterHoldReason"> {
   /** The workloads that stay enforced although the inventory gives them a weaker mode, by id. */
   readonly kept: readonly Pick<WorkloadView, "id" | "keptThough">[];
+  readonly quarantined: readonly string[];
   /** Absent if no renderer gave its summary. */
   readonly rendered?: RenderSummary;
 }
@@ -57,6 +64,7 @@ export async function readFleetSummary(
     .sort((a, b) => (a.id < b.id ? -1 : 1));
   return {
     kept,
+    quarantined: summary.quarantined,
     followsCluster: summary.followsCluster,
     clusterHoldReason: summary.clusterHoldReason,
     rendered: summary,
@@ -86,6 +94,7 @@ async function scanFleet(operator: Operator): Promise<FleetSummary> {
   const { workloads, configuration } = await readFleet(operator);
   return {
     kept: findKept(workloads),
+    quarantined: findQuarantines(configuration).map(({ workload }) => workload),
     followsCluster: followsCluster(configuration),
     clusterHoldReason: clusterHoldReason(configuration) ?? "",
   };

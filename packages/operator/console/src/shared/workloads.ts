@@ -6,6 +6,7 @@ export interface WorkloadRow {
   readonly labels: readonly (readonly [key: string, value: string])[];
   readonly addresses: readonly string[];
   readonly mode: string;
+  readonly isQuarantined: boolean;
   /** True for a guest whose rules may not be in force. */
   readonly isUnfiltered: boolean;
   /** True if its agent only writes rules to a file. False for the example, which has one notice. */
@@ -38,8 +39,8 @@ export interface WorkloadsAnswer {
   /** True during the initial load, when missing data may still arrive. */
   readonly isReading: boolean;
   readonly matched: number;
-  /** True if the fleet has containers, whose ids and labels do not fit side by side. */
-  readonly hasContainers: boolean;
+  /** True if some ids do not fit beside the labels, as those of containers and pods. */
+  readonly hasLongIds: boolean;
   /** Counts of matching workloads by state. Undefined if states are unknown. */
   readonly states: Readonly<Record<string, number>> | undefined;
   /** The filter's parse error, or empty. On error, the list uses the filter's valid prefix. */
@@ -113,7 +114,8 @@ export interface WorkloadAnswer {
   readonly reachNote: string;
   /** Describes what the workload can send despite its outbound rules. */
   readonly sendNote: string;
-  readonly isQuarantined: boolean;
+  /** Says whether a quarantine is in force. Empty without one. */
+  readonly quarantine: string;
   /** Says that a guest's host is quarantined or masquerades it. Otherwise empty. */
   readonly hostNote: string;
   readonly services: readonly { readonly service: string; readonly ports: string }[];

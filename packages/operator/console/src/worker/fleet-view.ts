@@ -22,6 +22,7 @@ import {
   type Configuration,
   type EffectiveWorkload,
   effectiveWorkloads,
+  findQuarantines,
   workloadSpec,
 } from "@ringwall/policy";
 import type { WorkloadStatus } from "@ringwall/wire";
@@ -46,6 +47,7 @@ const NO_CONFIGURATION: LiveConfiguration = {
 export interface FleetMember extends FilterableWorkload {
   /** Undefined if the workload is not in the registry. */
   readonly effective: EffectiveWorkload | undefined;
+  readonly isQuarantined: boolean;
   readonly isUnfiltered: boolean;
   readonly isNotEnforcing: boolean;
   readonly detail: string;
@@ -135,6 +137,16 @@ export class FleetView {
     });
   }
 
+  /** The ids of the quarantined workloads. Empty until the configuration is known. */
+  get quarantined(): ReadonlySet<string> {
+    const { value = NO_CONFIGURATION, stamp } = this.#live.configuration;
+    return this.cached(
+      "quarantined",
+      `${stamp}`,
+      () => new Set(findQuarantines(value.configuration).map(({ workload }) => workload)),
+    );
+  }
+
   /** Reachability between workloads. Throws DataUnavailableError or FleetTooLargeError. */
   get reach(): Reachability | undefined {
     const estate = this.ruled;
@@ -147,7 +159,7 @@ export class FleetView {
     const { estate } = this;
     if (estate === undefined) return undefined;
     return this.cached("members", this.stamp, () => {
-      const areKnown = this.areStatesKnown;
+      const { quarantined, areStatesKnown: areKnown } = this;
       const states = areKnown ? this.#live.states.value : undefined;
       const isConfigured = this.#live.configuration.value !== undefined;
       const modes = new Map(estate.workloads.map(({ workload, mode }) => [workload.id, mode]));
@@ -164,6 +176,7 @@ export class FleetView {
           mode: isConfigured ? (modes.get(subject) ?? effective.mode) : "",
           state: !areKnown ? "" : status === undefined ? "OFFLINE" : stateName(status.state),
           stopped: isStopped(record, status),
+          isQuarantined: quarantined.has(id),
           isUnfiltered: notEnforcedReason(status) !== undefined,
           isNotEnforcing: hasFileBackend(states?.get(hostOf(record) || subject)),
           detail: areKnown ? workloadDetail(effective, record, status) : "",
@@ -182,6 +195,7 @@ export class FleetView {
             labels: {},
             mode: modeName(status.mode),
             state: stateName(status.state),
+            isQuarantined: quarantined.has(status.workload),
             isUnfiltered: false,
             isNotEnforcing: hasFileBackend(status),
             detail: status.detail,
@@ -246,6 +260,7 @@ export function rowOf(member: FleetMember): WorkloadRow {
     acked,
     seenUnixMs,
     agentVersion,
+    isQuarantined: member.isQuarantined,
     isUnfiltered: member.isUnfiltered,
     isNotEnforcing: member.isNotEnforcing,
     labels: Object.entries(labels),

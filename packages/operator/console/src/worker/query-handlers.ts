@@ -43,9 +43,9 @@ export function createQueryHandlers(sources: Sources): QueryHandlers {
     workload: {
       stamp: ({ id }) => {
         const status = live.states.value?.get(id);
-        const { headVersion, ackedVersion, state, detail } = status ?? {};
+        const { headVersion, ackedVersion, state, detail, seenUnixMs } = status ?? {};
         return unlessLost(
-          `${ofHosts()} ${live.isReading} ${live.downServices} ${headVersion} ${ackedVersion} ${state} ${detail}`,
+          `${ofHosts()} ${live.isReading} ${live.downServices} ${headVersion} ${ackedVersion} ${state} ${detail} ${seenUnixMs}`,
         );
       },
       answer: ({ id }) => workloadAnswer(operator, live, fleetView, id),
@@ -64,7 +64,7 @@ export function createQueryHandlers(sources: Sources): QueryHandlers {
     },
     service: {
       stamp: ({ service }) =>
-        unlessLost(`${ofRules()} ${serviceFlowStamp(fleetView, flows, service)}`),
+        unlessLost(`${ofHosts()} ${serviceFlowStamp(fleetView, flows, service)}`),
       answer: ({ service }) => serviceAnswer(fleetView, flows, service),
     },
   };

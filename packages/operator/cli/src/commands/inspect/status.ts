@@ -6,15 +6,19 @@ import {
   countStates,
   hasReachedOnlineHosts,
   type NotEnforcing,
+  type Operator,
   pendingCommitJson,
+  readFleet,
   readHeadSummary,
   shortHex,
   stateName,
   timeText,
+  unmatchedSelectors,
 } from "@ringwall/client";
 import {
   adviceForHold,
   type ClusterStatus,
+  type Facts,
   findDownServices,
   findProblems,
   isCritical,
@@ -58,6 +62,9 @@ const TITLE_WIDTH = 15;
 
 /** Other commands wait for the end of an outage. This one is asked whether there is one. */
 const PATIENCE_MS = 2000;
+
+/** Checking the selectors reads every workload and document, which would make `status` slow above this many. */
+const MAX_MATCHED = 1_000;
 
 /** The services without which `status` can read nothing but the others' answers. */
 const READ_SERVICES: readonly string[] = ["version-keeper", "agent-gateway"];
@@ -114,7 +121,15 @@ async function showStatus(session: Session, found: Survey): Promise<void> {
   const [agents, convergence] = await Promise.all([countStates(operator), convergenceOf(operator)]);
   const facts = await readFacts(operator, found, tree, convergence, MAX_FAULTY_CHECKED);
   const { fleet, kubernetes, notEnforcing } = facts;
-  const problems = withoutEffectsOfHold(findProblems(facts));
+  const size = Object.values(agents).reduce((sum, each) => sum + each, tree.fileCount);
+  // A held control plane may lack its configuration.
+  const isReadable =
+    tree.head !== undefined &&
+    convergence.heldReason === "" &&
+    !findDownServices(services).includes("registrar");
+  const isTooLarge = size > MAX_MATCHED;
+  const unmatched = isReadable && !isTooLarge ? await readUnmatched(operator) : undefined;
+  const problems = withoutEffectsOfHold(findProblems({ ...facts, unmatched }));
   const having = (name: ProblemName) => problems.filter((problem) => problem.name === name);
   const frozen = having("old-agent").map(({ subject }) => subject);
   const unfiltered = having("unfiltered").map(({ subject, text }) => ({
@@ -166,15 +181,29 @@ async function showStatus(session: Session, found: Survey): Promise<void> {
     ...(notEnforcing.length === 0 ? {} : { notEnforcing }),
     ...(fleet && routeStatus(fleet)),
     kept: fleet?.kept,
+    ...(fleet?.quarantined.length && { quarantined: fleet.quarantined }),
+    ...(unmatched?.length && { unmatched }),
     ...(kubernetes && { kubernetes }),
     ...(gatewayRoutes && { gatewayRoutes }),
     ...(alerts && { alerts }),
     ...unconfirmedPeers(facts),
   };
   const counted = `${countedNoun(convergence.hasGuests)}s`;
-  out.result(document, () =>
-    formatStatus(session, found, document, problems, notes(facts, document), counted),
-  );
+  const lines = notes(facts, document);
+  if (isTooLarge)
+    lines.push(["selectors", "not checked in a fleet this large; see `ringwall console`"]);
+  out.result(document, () => formatStatus(session, found, document, problems, lines, counted));
+}
+
+/** `status` must also answer while the registry or a document cannot be read. */
+async function readUnmatched(operator: Operator): Promise<Facts["unmatched"]> {
+  try {
+    const fleet = await readFleet(operator);
+    return unmatchedSelectors(fleet.configuration, fleet);
+  } catch (error) {
+    if (!(error instanceof OperatorError)) throw error;
+    return undefined;
+  }
 }
 
 /** Returns the lines that are no problems: what is followed, the working sinks, and what is unknown. */

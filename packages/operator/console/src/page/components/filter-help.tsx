@@ -9,9 +9,10 @@ export function FilterHelp({ children }: { readonly children?: ComponentChildren
         All terms must match: a label (<code>role=web|api</code>, <code>env!=prod</code>), an
         address or prefix (<code>10.20.0.0/16</code>), or <code>state=</code>, <code>mode=</code>,{" "}
         <code>node=</code> or <code>agent=</code> with a value. A word finds part of an id, or the
-        workloads on a node of that name. In flows and in explain, a whole id finds only that
-        workload. <code>!</code> excludes a word or an address (<code>!stg</code>), and before a
-        label key it means "has no such label" (<code>!role</code>).
+        workloads on a node of that name, and <code>quarantined</code> finds those in quarantine. In
+        flows and in explain, a whole id finds only that workload. <code>!</code> excludes a word or
+        an address (<code>!stg</code>), and before a label key it means "has no such label" (
+        <code>!role</code>).
       </p>
       {children === undefined ? null : <p>{children}</p>}
     </details>

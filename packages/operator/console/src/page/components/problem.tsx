@@ -1,6 +1,7 @@
 import type { ComponentChildren } from "preact";
 import type { Problem } from "../../shared/queries.ts";
 import type { QueryState } from "../client.ts";
+import { Prose } from "./prose.tsx";
 
 const TITLES: Readonly<Record<Problem["kind"], string>> = {
   unavailable: "Unavailable",
@@ -14,8 +15,14 @@ export function ProblemNote({ problem }: { readonly problem: Problem }) {
   return (
     <div class={`note ${problem.kind === "denied" ? "" : "warn"}`} role="status">
       <strong>{TITLES[problem.kind]}</strong>
-      <p>{problem.message}</p>
-      {problem.hint === "" ? null : <p class="quiet">{problem.hint}</p>}
+      <p>
+        <Prose text={problem.message} />
+      </p>
+      {problem.hint === "" ? null : (
+        <p class="quiet">
+          <Prose text={problem.hint} />
+        </p>
+      )}
     </div>
   );
 }

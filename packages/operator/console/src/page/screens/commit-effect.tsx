@@ -4,6 +4,7 @@ import { useQuery } from "../client.ts";
 import { Command } from "../components/command.tsx";
 import { formatCount, formatNumber } from "../components/numbers.ts";
 import { Loading } from "../components/problem.tsx";
+import { Prose } from "../components/prose.tsx";
 import { ExactTime } from "../components/time.tsx";
 
 const TONES: Readonly<Record<EffectSection["kind"], string>> = {
@@ -33,7 +34,11 @@ function Effect({ sequence }: { readonly sequence: number }) {
       <div class="note warn" role="status">
         <strong>What this commit opened and closed could not be computed</strong>
         <p>{problem.message}</p>
-        {problem.hint === "" ? null : <p class="quiet">{problem.hint}</p>}
+        {problem.hint === "" ? null : (
+          <p class="quiet">
+            <Prose text={problem.hint} />
+          </p>
+        )}
       </div>
     );
   }
@@ -54,10 +59,14 @@ function Effect({ sequence }: { readonly sequence: number }) {
     <>
       {answer.sections.map(({ kind, title, lines, more }) => (
         <div key={title} class="effect-section">
-          <h3 class={lines.length === 0 && kind !== "warning" ? "" : TONES[kind]}>{title}</h3>
+          <h3 class={lines.length === 0 && kind !== "warning" ? "" : TONES[kind]}>
+            <Prose text={title} />
+          </h3>
           <ul class="change-lines">
             {lines.map((line, at) => (
-              <li key={at}>{line}</li>
+              <li key={at}>
+                <Prose text={line} />
+              </li>
             ))}
           </ul>
           {more === 0 ? null : (

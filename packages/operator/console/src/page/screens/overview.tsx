@@ -4,6 +4,7 @@ import { ModeBadge, StateBadge, stateMeaning } from "../components/badges.tsx";
 import { Command } from "../components/command.tsx";
 import { formatCount, formatNumber } from "../components/numbers.ts";
 import { QueryResult } from "../components/problem.tsx";
+import { Prose } from "../components/prose.tsx";
 import { Time } from "../components/time.tsx";
 import { ViewLink } from "../components/view-link.tsx";
 import { Dashboard, FirstSteps } from "./dashboard/dashboard.tsx";
@@ -277,10 +278,14 @@ function IssueList({ answer }: { readonly answer: OverviewAnswer }) {
               )}
             </span>
             <span class="words">
-              {caption}
-              {details.length === 0 ? null : <span class="details">{details.join("\n")}</span>}
+              <Prose text={caption} />
+              {details.length === 0 ? null : (
+                <span class="details">
+                  <Prose text={details.join("\n")} />
+                </span>
+              )}
             </span>
-            <Command command={command} label={command.split(" ")[0] ?? ""} />
+            <Command command={command} label={command} />
           </li>
         ))}
       </ul>

@@ -1,4 +1,5 @@
 import type { ComponentChildren } from "preact";
+import { useState } from "preact/hooks";
 import {
   type Loadable,
   type RouteRow,
@@ -9,9 +10,10 @@ import {
 } from "../../shared/workloads.ts";
 import { useQuery } from "../client.ts";
 import { ModeBadge, StateBadge } from "../components/badges.tsx";
-import { Command } from "../components/command.tsx";
+import { Command, shellQuote } from "../components/command.tsx";
 import { formatCount } from "../components/numbers.ts";
 import { Loading, ProblemNote, QueryResult } from "../components/problem.tsx";
+import { Prose } from "../components/prose.tsx";
 import { RouteShares } from "../components/route-shares.tsx";
 import { Time } from "../components/time.tsx";
 import { ViewLink } from "../components/view-link.tsx";
@@ -31,7 +33,7 @@ export function WorkloadScreen({ id }: { readonly id: string }) {
       </p>
       <div class="head">
         <h1>{id}</h1>
-        <Command command={`get workloads ${id}`} />
+        <Command command={`get workloads ${shellQuote(id)}`} />
       </div>
       <QueryResult of={answered} what={id}>
         {(answer) => <Workload answer={answer} />}
@@ -42,16 +44,22 @@ export function WorkloadScreen({ id }: { readonly id: string }) {
 
 function Workload({ answer }: { readonly answer: WorkloadAnswer }) {
   const { row, modeSource, keptThough, labels, services, facts, outbound } = answer;
+  const isUnconfirmed = row.state !== undefined && row.acked !== row.version;
+  const onceInForce = (note: string) => (isUnconfirmed && note ? `once in force: ${note}` : note);
   return (
     <>
       <dl class="figures">
         <Figure name="State">
-          <StateBadge name={row.state} /> <span class="caption">{row.detail}</span>
+          <StateBadge name={row.state} />{" "}
+          <span class="caption">
+            <Prose text={row.detail} />
+          </span>
         </Figure>
         <Figure name="Mode">
           <ModeBadge name={shownMode(row)} />{" "}
           <span class="caption">
             {shownMode(row) === row.mode ? "" : "set to enforced "}from {modeSource}
+            {isUnconfirmed ? "; not confirmed by its agent" : ""}
           </span>
         </Figure>
         {answer.host === "" ? null : (
@@ -76,24 +84,38 @@ function Workload({ answer }: { readonly answer: WorkloadAnswer }) {
           Outbound flows
         </ViewLink>
       </p>
-      {answer.isQuarantined ? (
-        <div class="note warn">
-          This workload is quarantined. <Command command="quarantine --list" />
+      {isUnconfirmed ? (
+        <div class="note warn unconfirmed">
+          The mode and the rules on this page are those of version {row.version}, which may not be
+          in force. Its agent has confirmed{" "}
+          {row.acked === 0 ? "no version" : `version ${row.acked}`}.
         </div>
       ) : null}
-      {answer.hostNote === "" ? null : <div class="note warn">{answer.hostNote}</div>}
+      {row.isQuarantined ? (
+        <div class="note warn">
+          This workload is {answer.quarantine}. <Command command="quarantine --list" />
+        </div>
+      ) : null}
+      {answer.hostNote === "" ? null : (
+        <div class="note warn">
+          <Prose text={answer.hostNote} />
+        </div>
+      )}
       {keptThough === "" ? null : (
         <div class="note warn">
           This workload stays enforced, although {keptThough}. Set its mode with a command below.
         </div>
       )}
-      <Section title="Inbound rules" aside={answer.reachNote}>
+      <Section title="Inbound rules" aside={onceInForce(answer.reachNote)}>
         <LoadableContent part={answer.rules} what="rules">
           {(rules) => <RuleTable rules={rules} direction="inbound" mode={row.mode} />}
         </LoadableContent>
       </Section>
       {outbound.state === "known" ? (
-        <Section title="Outbound rules" aside={outbound.value.length === 0 ? "" : answer.sendNote}>
+        <Section
+          title="Outbound rules"
+          aside={outbound.value.length === 0 ? "" : onceInForce(answer.sendNote)}
+        >
           <RuleTable rules={outbound.value} direction="outbound" mode={row.mode} />
         </Section>
       ) : null}
@@ -123,6 +145,7 @@ function Workload({ answer }: { readonly answer: WorkloadAnswer }) {
         </Section>
       </div>
       <Section title="Versions">
+        <Command command={`history ${row.id}`} />
         <LoadableContent part={answer.versions} what="versions">
           {(versions) => <Versions versions={versions} />}
         </LoadableContent>
@@ -147,7 +170,7 @@ function Workload({ answer }: { readonly answer: WorkloadAnswer }) {
               <Command key={mode} command={`mode ${row.id} ${mode}`} />
             ))}
             <Command command={`label ${row.id} KEY=VALUE`} />
-            <Command command={`quarantine ${row.id}${answer.isQuarantined ? " --release" : ""}`} />
+            <Command command={`quarantine ${row.id}${row.isQuarantined ? " --release" : ""}`} />
           </div>
         </Section>
       </div>
@@ -261,28 +284,42 @@ function Route({ caller, route }: { readonly caller: string; readonly route: Rou
 }
 
 function Versions({ versions }: { readonly versions: readonly VersionRow[] }) {
+  const [isExpanded, setExpanded] = useState(false);
   if (versions.length === 0) return <p class="empty">No policy versions yet.</p>;
+  const hidden = isExpanded ? 0 : Math.max(0, versions.length - VERSIONS_SHOWN);
   return (
-    <ol class="versions">
-      {versions.slice(0, VERSIONS_SHOWN).map(({ version, timeUnixMs, commit, changes, note }) => (
-        <li key={`${version} ${timeUnixMs}`}>
-          <span class="version">{version}</span>
-          <span class="caption">
-            <Time unixMs={timeUnixMs} />
-            {commit === 0 ? null : (
-              <>
-                , <ViewLink to={{ view: "changes", commit: `${commit}` }}>commit {commit}</ViewLink>
-              </>
-            )}
-          </span>
-          <ul>
-            {changes.map((change) => (
-              <li key={change}>{change}</li>
-            ))}
-            {note === "" ? null : <li class="quiet">{note}</li>}
-          </ul>
-        </li>
-      ))}
-    </ol>
+    <>
+      <ol class="versions">
+        {versions
+          .slice(0, versions.length - hidden)
+          .map(({ version, timeUnixMs, commit, changes, note }) => (
+            <li key={`${version} ${timeUnixMs}`}>
+              <span class="version">{version}</span>
+              <span class="caption">
+                <Time unixMs={timeUnixMs} />
+                {commit === 0 ? null : (
+                  <>
+                    ,{" "}
+                    <ViewLink to={{ view: "changes", commit: `${commit}` }}>
+                      commit {commit}
+                    </ViewLink>
+                  </>
+                )}
+              </span>
+              <ul>
+                {changes.map((change) => (
+                  <li key={change}>{change}</li>
+                ))}
+                {note === "" ? null : <li class="quiet">{note}</li>}
+              </ul>
+            </li>
+          ))}
+      </ol>
+      {hidden === 0 ? null : (
+        <button type="button" class="expand" onClick={() => setExpanded(true)}>
+          Show {formatCount(hidden, "older version")}
+        </button>
+      )}
+    </>
   );
 }

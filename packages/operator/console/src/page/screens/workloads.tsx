@@ -7,6 +7,7 @@ import { FilterField } from "../components/filter-field.tsx";
 import { FilterHelp } from "../components/filter-help.tsx";
 import { formatCount, formatNumber } from "../components/numbers.ts";
 import { QueryResult } from "../components/problem.tsx";
+import { Prose } from "../components/prose.tsx";
 import { Time } from "../components/time.tsx";
 import { opensOnEnter, WorkloadLink } from "../components/view-link.tsx";
 import { useVirtualList } from "../components/virtual-list.ts";
@@ -53,7 +54,7 @@ export function WorkloadsScreen() {
             <Summary answer={found} filter={filter} setFilter={setFilter} />
             <div class="scroller" ref={list.scroller} tabIndex={-1}>
               <table
-                class={found.hasContainers ? "list stacked" : "list"}
+                class={found.hasLongIds ? "list stacked" : "list"}
                 aria-rowcount={found.matched + 1}
               >
                 <thead>
@@ -196,7 +197,7 @@ function Row({ index, row, isReading }: RowProps) {
       tabIndex={-1}
       onKeyDown={opensOnEnter({ view: "workloads", id })}
     >
-      <th scope="row">
+      <th scope="row" title={id}>
         <WorkloadLink id={id} />
         <span class="narrow caption">
           <Labels of={labels} />
@@ -210,10 +211,11 @@ function Row({ index, row, isReading }: RowProps) {
       </td>
       <td class="wide number">{versionText(version, acked)}</td>
       <td>
+        {row.isQuarantined ? <span class="quarantined warn">quarantined</span> : null}
         <StateBadge name={state} isReading={isReading} />
         {detail === "" ? null : (
           <span class="caption detail" title={detail}>
-            {detail}
+            <Prose text={detail} />
           </span>
         )}
       </td>

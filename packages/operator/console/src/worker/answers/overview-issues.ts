@@ -20,17 +20,15 @@ const ALERT_FILTERS: ReadonlyMap<string, string> = new Map([
   ["duplicate-identity", "state=DEGRADED"],
 ]);
 
-/** Lists the problems, critical ones first, and then the selectors that match nothing. */
+const TONES = { critical: "bad", warning: "warn", notice: "quiet" } as const;
+
+/** Lists the problems, the most severe first. */
 export function overviewIssues(live: LiveFleet, fleetView: FleetView): Issue[] {
   const found = withoutEffectsOfHold(findProblems(factsOf(live, fleetView)));
-  const problems = ["critical", "warning"].flatMap((severity) =>
+  const problems = Object.keys(TONES).flatMap((severity) =>
     found.filter(({ type }) => type.severity === severity),
   );
-  return [
-    ...problems.map((problem, at) => present(live, problem, problems[at - 1])),
-    // A held control plane may lack its configuration.
-    ...(live.held === "" ? selectorIssues(fleetView) : []),
-  ];
+  return problems.map((problem, at) => present(live, problem, problems[at - 1]));
 }
 
 /** True until every source of issues has answered or failed. */
@@ -55,10 +53,11 @@ function factsOf(live: LiveFleet, fleetView: FleetView): Facts {
   const tree = live.configuration.value?.tree;
   const records = live.workloads.value;
   const statuses = fleetView.areStatesKnown ? [...(live.states.value?.values() ?? [])] : [];
-  const workloads = fleetView.isRuled && live.held === "" ? fleetView.estate?.workloads : undefined;
+  // A held control plane may lack its configuration.
+  const fleet = fleetView.isRuled && live.held === "" ? fleetView.estate : undefined;
   return {
     ...(services && serviceFacts(services)),
-    ...workloadFacts(statuses),
+    ...workloadFacts(statuses, [...fleetView.quarantined]),
     // Until the registry has loaded, every offline workload would seem to be enforced.
     ...(isLoadingRegistry(live) && { behind: [] }),
     ...renderFacts(latestRenderSummary(services ?? [])),
@@ -67,7 +66,12 @@ function factsOf(live: LiveFleet, fleetView: FleetView): Facts {
     waiting: tree?.waiting,
     hasAlertSinks: hasAlertSinks(tree?.files ?? []),
     records: records?.isWhole ? records.byId : undefined,
-    kept: findKept(workloads ?? []),
+    kept: findKept(fleet?.workloads ?? []),
+    unmatched:
+      fleet &&
+      fleetView.cached("unmatched", fleetView.rulesStamp, () =>
+        unmatchedSelectors(fleet.configuration, fleet),
+      ),
     kubernetes: live.cluster.value?.status,
     freezes: live.leases.value?.frozen,
     refusedRows: live.refused.value,
@@ -78,11 +82,11 @@ function factsOf(live: LiveFleet, fleetView: FleetView): Facts {
 function present(live: LiveFleet, problem: Problem, previous: Problem | undefined): Issue {
   const { name, type, subject, text, details = [], remedy } = problem;
   const mayAccept = name === "held" && live.holdAdvice === "";
-  const command = type.command ?? `get workloads ${subject}`.trim();
+  const command = problem.command ?? type.command ?? `get workloads ${subject}`.trim();
   return {
     kind: name,
     title: type.title,
-    tone: type.severity === "critical" ? "bad" : "warn",
+    tone: TONES[type.severity],
     subject: subject || type.topic,
     link: linkOf(problem),
     caption: text,
@@ -96,21 +100,4 @@ function linkOf({ name, type, subject: id }: Problem): Issue["link"] {
   if (filter !== undefined) return { view: "workloads", filter };
   if (id === "" || type.about === undefined) return undefined;
   return { view: type.about === "service" ? "services" : "workloads", id };
-}
-
-function selectorIssues(fleetView: FleetView): Issue[] {
-  const { estate } = fleetView;
-  if (estate === undefined || !fleetView.isRuled) return [];
-  return fleetView.cached("selectorIssues", fleetView.rulesStamp, () =>
-    unmatchedSelectors(estate.configuration, estate).map(({ unit, path, message }) => ({
-      kind: "unmatched",
-      title: "Unmatched selector",
-      tone: "quiet",
-      subject: unit,
-      link: undefined,
-      caption: `${path}: ${message}`,
-      details: [],
-      command: "get configuration",
-    })),
-  );
 }

@@ -14,7 +14,7 @@ import {
   unwrapResponse,
   workloadViews,
 } from "@ringwall/client";
-import { findQuarantines } from "@ringwall/policy";
+import { quarantineText } from "@ringwall/problems";
 import { RuleDirection } from "@ringwall/wire";
 import type { Loadable, VersionRow, WorkloadAnswer } from "../../shared/workloads.ts";
 import { problemOf } from "../cached-value.ts";
@@ -22,6 +22,9 @@ import { type FleetView, rowOf } from "../fleet-view.ts";
 import type { LiveFleet } from "../live-fleet.ts";
 import { ruleRows } from "./rule-rows.ts";
 import { workloadRoutes } from "./workload-routes.ts";
+
+/** Names for the agents' facts whose own would mislead. */
+const FACT_NAMES: ReadonlyMap<string, string> = new Map([["quarantine", "if quarantined"]]);
 
 /**
  * Returns a workload's details, or undefined while loading. Throws OperatorError for an unknown id.
@@ -66,7 +69,7 @@ export async function workloadAnswer(
     reachNote: reachNote(estate.configuration, fleetView.model, member),
     hostNote: hostNote(estate.configuration, fleetView.model, id),
     sendNote: sendNote(fleetView.model, member),
-    isQuarantined: findQuarantines(estate.configuration).some(({ workload }) => workload === id),
+    quarantine: member.isQuarantined ? quarantineText(status) : "",
     services: (record?.rows ?? []).map(({ service, port, ports }) => ({
       service,
       ports: [...new Set(port === 0 ? ports : [port, ...ports])].join(", "),
@@ -79,7 +82,7 @@ export async function workloadAnswer(
       agent: view?.agent ?? "",
       ...view?.facts,
     }).flatMap(([name, value]) =>
-      value === "" ? [] : [[name.replaceAll("_", " "), value] as const],
+      value === "" ? [] : [[FACT_NAMES.get(name) ?? name.replaceAll("_", " "), value] as const],
     ),
     rules: mapLoadable(policy, (found) =>
       ruleRows(fleetView, found, RuleDirection.INBOUND, fleetView.model.hosts.has(id)),

@@ -6,6 +6,8 @@ import type { LiveFleet } from "../live-fleet.ts";
 import { checkWorkloadLimit, filterMembers, filterProblem } from "../typed-filter.ts";
 import { isContainer } from "./grouping.ts";
 
+const MAX_SHORT_ID = 16;
+
 /**
  * Returns one page of the workload list, or undefined until the registry is loaded. Throws DataUnavailableError
  * if the registry cannot be read, or too many workloads match.
@@ -26,7 +28,7 @@ export function workloadsAnswer(
     total: members.length,
     isReading: live.isReading,
     matched: matched.length,
-    hasContainers: members.some(isContainer),
+    hasLongIds: members.some((member) => isContainer(member) || member.id.length > MAX_SHORT_ID),
     states: fleetView.areStatesKnown ? stateCounts(matched) : undefined,
     filterProblem: filterProblem(fleetView, text),
     from,

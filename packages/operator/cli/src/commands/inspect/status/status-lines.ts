@@ -34,18 +34,20 @@ export function remedyLine(remedy: string, paint: Paint): StatusLine {
 
 /** Gives the subjects that share a text one line, and states each remedy once. */
 function typeLines(type: ProblemType, problems: readonly Problem[], paint: Paint): StatusLine[] {
-  const colour = type.severity === "critical" ? paint.red : paint.yellow;
+  const colour = { critical: paint.red, warning: paint.yellow, notice: paint.dim }[type.severity];
   const groups = groupProblems(problems);
-  const rest = type.about === "workload" ? groups.splice(MAX_TEXTS) : [];
+  const rest =
+    type.about === "workload" || type.severity === "notice" ? groups.splice(MAX_TEXTS) : [];
   const lines: StatusLine[] = [];
   for (const [at, group] of groups.entries()) {
     const { details = [], remedy } = group.first;
     lines.push([type.topic, colour(headline(group))]);
     for (const detail of details) lines.push(["", detail]);
     if (at === groups.length - 1 && rest.length > 0) {
-      const others = formatIdList(rest.flatMap(({ subjects }) => subjects));
+      const others = formatIdList([...new Set(rest.flatMap(({ subjects }) => subjects))]);
       const listing = type === PROBLEMS.annotation ? "endpoints" : "workloads";
-      lines.push([type.topic, `${others}: see \`ringwall get ${listing}\``]);
+      const command = type.severity === "notice" ? "console" : `get ${listing}`;
+      lines.push([type.topic, `${others}: see \`ringwall ${command}\``]);
     }
     if (remedy !== groups[at + 1]?.first.remedy) lines.push(remedyLine(remedy, paint));
   }

@@ -6,6 +6,7 @@ import {
   ContainerPools,
   type EffectiveWorkload,
   effectiveWorkloads,
+  type RuleSpec,
   type RulesetSpec,
 } from "@ringwall/policy";
 import { withoutTemporaryAccess } from "../deadlines/later-rules.ts";
@@ -22,11 +23,18 @@ import {
   neededRules,
   type RemoteEnd,
 } from "./needed-rules.ts";
-import { baselineNotes, networkPolicyAdvice, obstaclesOf, poolObstacles } from "./obstacles.ts";
+import {
+  baselineNotes,
+  exceptionNotes,
+  networkPolicyAdvice,
+  obstaclesOf,
+  poolObstacles,
+  withException,
+} from "./obstacles.ts";
 
-/** Ordinary rulesets that allow denied connections. */
+/** Rulesets that allow denied connections. They are ordinary ones, except against an admin rule. */
 export interface RuleDraft extends DraftEffects {
-  /** Their names are not in use. Empty if no ordinary rule can allow any of the connections. */
+  /** Their names are not in use. Empty if no rule can allow any of the connections. */
   readonly rulesets: readonly RulesetSpec[];
   /** The number of connections that lack a rule, and of those that the rulesets allow. */
   readonly needed: number;
@@ -55,7 +63,8 @@ export function lacksRule({ by }: ConnectionVerdict): boolean {
 
 /**
  * Drafts rules by labels for both ends of the connections that the rules deny. The others stay
- * allowed. Returns undefined if none is denied. With `selectable`, rules use only the labels that it returns.
+ * allowed. Returns undefined if none is denied. With `selectable`, rules use only the labels that it returns,
+ * and make no exception to an admin rule.
  * Throws ExplainError.
  */
 export function draftRules(
@@ -94,7 +103,9 @@ export function draftRules(
   });
   const advance = (attempt: Attempt, drafted: Configuration, verdict: ConnectionVerdict) => {
     const isRetry = attempt.stage === "first";
-    const rules = neededRules(drafted, fleet, { ...attempt.asked, verdict }, isRetry);
+    const rules = neededRules(drafted, fleet, { ...attempt.asked, verdict }, isRetry).map((rule) =>
+      selectable ? rule : withException(configuration, verdict, rule),
+    );
     const found = [
       ...obstaclesOf(configuration, index, verdict, rules),
       ...poolObstacles(pools, index, rules),
@@ -132,6 +143,7 @@ export function draftRules(
     if (lacking.length > 0) continue;
     const allowed = checked.filter(({ attempt }) => attempt.isNeeded);
     const notes = allowed.flatMap(({ attempt, verdict }) => [
+      ...exceptionNotes(attempt.rules),
       ...baselineNotes(attempt.asked.verdict),
       ...(selectable ? [] : networkPolicyAdvice(configuration, index, attempt.rules)),
       ...verdict.gaps.map(({ message }) => `Even with the draft, ${message}.`),
@@ -180,22 +192,41 @@ function write(
 ): WrittenRuleset[] {
   const taken = new Set(configuration.rulesets.map(({ name }) => name));
   return (["outbound", "inbound"] as const).flatMap((direction) => {
-    const drafts = new Map<string, RulesetDraft>();
-    for (const { workload, remote, target } of needed.filter(
-      (each) => each.direction === direction,
-    )) {
-      const scope = pickLabels(index.labelsOf(workload) ?? {});
-      const draft = drafts.get(JSON.stringify(scope)) ?? new RulesetDraft(scope);
-      drafts.set(JSON.stringify(scope), draft);
-      for (const peer of peersOf(index, remote)) draft.allow(peer, target);
-    }
-    const prefix = direction === "inbound" ? "to" : "from";
-    return [...drafts.values()].flatMap((draft) =>
-      draft
-        .rulesets({ direction, prefix, hashNames: true, taken })
-        .map((each) => ({ ...each, direction, members: index.withLabels(draft.scope) })),
+    const own = needed.filter((each) => each.direction === direction);
+    return [...Map.groupBy(own, ({ exception }) => exception?.priority)].flatMap(
+      ([priority, rules]) => {
+        const drafts = new Map<string, RulesetDraft>();
+        for (const { workload, remote, target } of rules) {
+          const scope = pickLabels(index.labelsOf(workload) ?? {});
+          const draft = drafts.get(JSON.stringify(scope)) ?? new RulesetDraft(scope);
+          drafts.set(JSON.stringify(scope), draft);
+          for (const peer of peersOf(index, remote)) draft.allow(peer, target);
+        }
+        const way = direction === "inbound" ? "to" : "from";
+        const prefix = priority === undefined ? way : `admin-${way}`;
+        return [...drafts.values()].flatMap((draft) =>
+          draft.rulesets({ direction, prefix, hashNames: true, taken }).map((each) => ({
+            ...each,
+            spec: priority === undefined ? each.spec : asException(each.spec, priority),
+            direction,
+            members: index.withLabels(draft.scope),
+          })),
+        );
+      },
     );
   });
+}
+
+function asException(spec: RulesetSpec, priority: number): RulesetSpec {
+  const allowing = (rules: readonly RuleSpec[]) =>
+    rules.map((rule): RuleSpec => ({ ...rule, action: "allow" }));
+  return {
+    ...spec,
+    tier: "admin",
+    priority,
+    ...(spec.rules && { rules: allowing(spec.rules) }),
+    ...(spec.outbound && { outbound: allowing(spec.outbound) }),
+  };
 }
 
 /** Names a workload by its labels if it has any, and everything else by its addresses or its name. */

@@ -4,6 +4,7 @@ import type { Configuration } from "@ringwall/policy";
 import { formatIcmpTypes, protocolHasPorts, protocolName } from "@ringwall/wire";
 import { lastRoutesOf } from "../connections/address-classes.ts";
 import type { ConnectionQuery } from "../explain/connection-paths.ts";
+import type { RuleVerdict } from "../explain/explanation.ts";
 import type { FleetModel } from "../fleet/fleet-model.ts";
 import { endsOf, resolveQuestion, routesAt } from "../fleet/question.ts";
 import type { ConnectionVerdict } from "../fleet/verdict.ts";
@@ -33,6 +34,8 @@ export interface NeededRule {
   readonly workload: string;
   readonly remote: RemoteEnd;
   readonly target: Target;
+  /** Set if it must be in the admin tier, before the rule that denies the connection there. */
+  readonly exception?: { readonly rule: RuleVerdict; readonly priority: number };
 }
 
 /**

@@ -4,6 +4,7 @@ import { matches } from "@ringwall/labels";
 import {
   type Configuration,
   type ContainerPools,
+  DEFAULT_PRIORITY,
   findQuarantines,
   holdReasonOf,
   isClusterRuleset,
@@ -27,8 +28,9 @@ export function obstaclesOf(
   verdict: ConnectionVerdict,
   needed: readonly NeededRule[],
 ): string[] {
+  const excepted = needed.flatMap(({ exception }) => exception?.rule ?? []);
   return [
-    ...adminObstacles(configuration, verdict),
+    ...adminObstacles(configuration, verdict, excepted),
     ...needed.flatMap(({ workload, remote }) => {
       if (remote.addresses.length === 0)
         return `${remote.workload} has no address that a rule could match. Check that its agent runs and reports one.`;
@@ -43,12 +45,43 @@ export function obstaclesOf(
   ];
 }
 
+/** Gives a rule that an admin rule would override the priority that puts it first, where that is possible. */
+export function withException(
+  { rulesets }: Configuration,
+  verdict: ConnectionVerdict,
+  needed: NeededRule,
+): NeededRule {
+  const rule = denyingRules(verdict, "admin").find(
+    ({ list }) => (list === "outbound") === (needed.direction === "outbound"),
+  );
+  const ruleset = rulesets.find(({ name }) => name === rule?.ruleset);
+  if (rule === undefined || ruleset === undefined || isClusterRuleset(ruleset)) return needed;
+  // Nothing comes before priority 0, which quarantines have.
+  const { priority = DEFAULT_PRIORITY } = ruleset;
+  return priority === 0 ? needed : { ...needed, exception: { rule, priority: priority - 1 } };
+}
+
+/** Says that some rules of a draft are in the admin tier. */
+export function exceptionNotes(needed: readonly NeededRule[]): string[] {
+  return needed.flatMap(({ exception }) =>
+    exception === undefined
+      ? []
+      : `The draft makes an exception to the admin rule ${ruleLabel(exception.rule)}, so only an operator can apply it.`,
+  );
+}
+
 /** Names the quarantines and admin rules that deny a connection before any ordinary rule. */
-export function adminObstacles(configuration: Configuration, verdict: ConnectionVerdict): string[] {
+export function adminObstacles(
+  configuration: Configuration,
+  verdict: ConnectionVerdict,
+  excepted: readonly RuleVerdict[] = [],
+): string[] {
   const { quarantinedHost } = verdict;
   return [
     ...(quarantinedHost === undefined ? [] : [quarantineText(quarantinedHost)]),
-    ...denyingRules(verdict, "admin").map((rule) => adminRuleText(configuration, rule)),
+    ...denyingRules(verdict, "admin")
+      .filter((rule) => !excepted.includes(rule))
+      .map((rule) => adminRuleText(configuration, rule)),
   ];
 }
 

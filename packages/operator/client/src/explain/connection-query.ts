@@ -6,9 +6,9 @@ import { isLabelValue } from "@ringwall/labels";
 import { parseTestTarget } from "@ringwall/policy";
 import { icmpTypesOfPorts, Protocol, parseProtocol, protocolHasPorts } from "@ringwall/wire";
 
-/** An IPv6 address without brackets has no port, and neither has `domain:NAME` or `service:KEY`. */
+/** An IPv6 address without brackets has no port, and neither has `domain:NAME`, `group:NAME` or `service:KEY`. */
 const WITH_PORT =
-  /^(?:\[([^\]]+)\]|((?:domain:|service:)[^:]+|(?!domain:|service:)[^:]+)):([^:]+)$/;
+  /^(?:\[([^\]]+)\]|((?:domain:|service:|group:)[^:]+|(?!domain:|service:|group:)[^:]+)):([^:]+)$/;
 
 /** Parses `5432/tcp`, `icmp`, `icmp/echo-request`, `gre` or `ip-89`. Throws OperatorError `usage`. */
 export function parseConnectionTarget(text: string): TrafficQuery {

@@ -9,7 +9,7 @@ import type { Explanation } from "./explain-question.ts";
 
 /** How to allow the connections of a question that the rules deny. */
 export interface AllowDraft extends Omit<RuleDraft, "rulesets" | "notes"> {
-  /** Documents for `ringwall apply`. Empty if no ordinary rule helps; `obstacles` then says why. */
+  /** Documents for `ringwall apply`. Empty if no rule helps; `obstacles` then says why. */
   readonly yaml: string;
   /** What the documents allow. Empty without any. */
   readonly summary: string;

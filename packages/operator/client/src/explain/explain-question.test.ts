@@ -194,7 +194,7 @@ outbound: [{ peers: [{ workloads: role=db }], entries: [tcp/5432] }]
   });
 
   it.each([
-    ["web", "db-1", "80", 'workload "web" is not in the registry'],
+    ["we", "db-1", "80", 'workload "we" is not in the registry'],
     ["role=nope", "db-1", "80", 'no workload matches "role=nope"'],
     ["role=", "db-1", "80", "role has no value"],
     ["example.com", "db-1", "80", "neither a workload nor an address"],
@@ -456,7 +456,8 @@ describe("on random policies", { timeout: 600_000 }, () => {
           if (from === to) return;
           const known = knownFleet(configuration, workloads);
           const text = { from, to, target: "" };
-          const { classes } = connectionsOf(known, parseQuestion(known.fleet, text));
+          const { classes, connections } = connectionsOf(known, parseQuestion(known.fleet, text));
+          if (connections[0].lacksCommonVersion) return;
           const { groups } = explainQuestion(known, text);
           for (const traffic of TRAFFIC) {
             const own = classes.filter(({ ranges }) =>

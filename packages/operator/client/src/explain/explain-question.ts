@@ -90,7 +90,10 @@ export function explainQuestion(known: KnownFleet, text: QuestionText): Explanat
   const evaluated = listed.connections.map((each) => {
     if ("problem" in each) return each;
     try {
-      return { ...each, verdict: explain({ ...each.query, isVerdictOnly: true }) };
+      const verdict = explain({ ...each.query, isVerdictOnly: true });
+      if (!each.lacksCommonVersion || !verdict.allowed) return { ...each, verdict };
+      const problem = `${each.source} and ${each.destination} have different IP versions, so they cannot connect`;
+      return { ...each, problem };
     } catch (error) {
       if (!(error instanceof ExplainError)) throw error;
       return { ...each, problem: error.message };

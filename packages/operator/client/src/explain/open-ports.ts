@@ -51,7 +51,12 @@ export function openPorts(
   );
   const rest = groups.filter(isRest);
   const gaps = rest.flatMap(({ example }) => example?.gaps.map(({ message }) => message) ?? []);
-  return { rows, rest: restText(rest, rows.length > 0), gaps: [...new Set(gaps)] };
+  const denying = rest.flatMap(({ example }) => {
+    const rule = example?.deniedBy?.rule;
+    return rule?.action === "deny" ? ruleTitle(rule) : [];
+  });
+  const named = denying.length === 0 ? "" : `; see ${formatIdList([...new Set(denying)])}`;
+  return { rows, rest: restText(rest, rows.length > 0) + named, gaps: [...new Set(gaps)] };
 }
 
 function whyOf({ example, problem = "" }: VerdictGroup): string {

@@ -47,6 +47,8 @@ export type NamedConnection = {
   readonly source: string;
   readonly destination: string;
   readonly target: string;
+  /** True for two workloads whose addresses are of different IP versions. */
+  readonly lacksCommonVersion?: boolean;
 } & (Omit<AskedConnection, "verdict"> | { readonly problem: string });
 
 /** A workload, one of its addresses, a domain name, or the addresses that rules treat alike. */
@@ -125,6 +127,9 @@ function toParties(
       };
     return {
       ...names,
+      lacksCommonVersion:
+        (source.prefix ?? destination.prefix) === undefined &&
+        !canConnect(known, source, destination),
       query: {
         from: source.asked,
         to: destination.asked,
@@ -192,9 +197,14 @@ function checkSize(connections: number, remedy = "narrow one end"): void {
   });
 }
 
-/** False for an address in a prefix if the other end has only addresses of the other IP version. */
+/** False if the ends have only addresses of different IP versions. */
 function canConnect({ model }: KnownFleet, source: Party, destination: Party): boolean {
-  if (source.prefix === undefined && destination.prefix === undefined) return true;
+  // A container engine's proxy may carry a call from one version to the other.
+  const isProxied = Boolean(model.records.get(destination.asked)?.localAddresses.length);
+  // The verdict itself judges a single address, which may be that of a service.
+  const isAddress = ({ asked }: Party) => hostRoute(asked) !== undefined;
+  const hasPrefix = source.prefix !== undefined || destination.prefix !== undefined;
+  if (!hasPrefix && (isProxied || isAddress(source) || isAddress(destination))) return true;
   const versionsOf = ({ asked }: Party): boolean[] =>
     (hostRoute(asked)
       ? [asked]

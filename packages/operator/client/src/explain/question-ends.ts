@@ -23,7 +23,8 @@ export type QuestionEnd = { readonly text: string } & (
 /** Marks a service's key where a pod has the same `namespace/name`. */
 export const SERVICE_PREFIX = "service:";
 
-/** A bare word is an id, so that a typo does not select other workloads. */
+const GROUP_PREFIX = "group:";
+/** A bare word is an id or its first part, so that a typo does not select other workloads. */
 const SELECTOR = /[=|!,\s]/;
 /** A namespace has no dots or colons, so no address prefix has this form. */
 const NAMESPACED = /^([a-z0-9-]+)\/([a-z0-9._-]+)$/;
@@ -74,6 +75,7 @@ export function parseDestination(fleet: FleetSnapshot, given: string): QuestionE
 /** Parses the forms that both ends take. Returns undefined for any other text. */
 function parseEither(fleet: FleetSnapshot, text: string): QuestionEnd | undefined {
   if (fleet.records.has(text) || hostRoute(text) !== undefined) return { kind: "one", text };
+  if (text.startsWith(GROUP_PREFIX)) return parseGroup(fleet, text);
   if (expandPrefixes(text) !== undefined || isCidr(text)) {
     const prefixes = readPrefixes(text);
     const [first = text] = prefixes;
@@ -85,7 +87,7 @@ function parseEither(fleet: FleetSnapshot, text: string): QuestionEnd | undefine
       prefixes: prefixes.map(packetCidr),
     };
   }
-  if (SELECTOR.test(text)) return { kind: "selector", text };
+  if (SELECTOR.test(text) || isStartOfIds(fleet, text)) return { kind: "selector", text };
   if (!NAMESPACED.test(text)) return undefined;
   // The id of a pod with a long name is truncated.
   const pod =
@@ -95,6 +97,19 @@ function parseEither(fleet: FleetSnapshot, text: string): QuestionEnd | undefine
         source === WorkloadSource.KUBERNETES && `${namespace}/${attributes.pod}` === text,
     );
   return pod && { kind: "one", text: pod.id };
+}
+
+function isStartOfIds({ workloads }: FleetSnapshot, text: string): boolean {
+  return workloads.some(({ workload }) => workload.id.startsWith(`${text}-`));
+}
+
+function parseGroup({ configuration }: FleetSnapshot, text: string): QuestionEnd {
+  const name = text.slice(GROUP_PREFIX.length);
+  const cidrs = configuration.addressGroups.find((each) => each.name === name)?.cidrs ?? [];
+  if (cidrs.length > 0) return { kind: "prefixes", text, prefixes: cidrs.map(packetCidr) };
+  throw new OperatorError("refused", `there is no address group "${name}" that has addresses`, {
+    hint: "`ringwall get address-groups` lists them",
+  });
 }
 
 function idOfPodName(text: string): string {

@@ -12,6 +12,7 @@ import { useCopy } from "../components/command.tsx";
 import { LastCommitNote } from "../components/last-commit.tsx";
 import { formatCount } from "../components/numbers.ts";
 import { QueryResult } from "../components/problem.tsx";
+import { Prose } from "../components/prose.tsx";
 import { RuleLink, RulesetLink } from "../components/rule-link.tsx";
 import { WorkloadLink } from "../components/view-link.tsx";
 
@@ -35,7 +36,11 @@ export function Connection({ ask }: { readonly ask: ExplainQueries["connection"]
     return (
       <div class="note warn question-problem" role="status">
         <strong>{message.charAt(0).toUpperCase() + message.slice(1)}</strong>
-        {hint === "" ? null : <p class="quiet">{hint}</p>}
+        {hint === "" ? null : (
+          <p class="quiet">
+            <Prose text={hint} />
+          </p>
+        )}
       </div>
     );
   }
@@ -81,7 +86,9 @@ function OpenList({
                 <th scope="row">{ports}</th>
                 <td>{ends}</td>
                 <td class={VERDICTS[verdict][1]}>{VERDICTS[verdict][2]}</td>
-                <td>{why}</td>
+                <td>
+                  <Prose text={why} />
+                </td>
               </tr>
             ))}
           </tbody>
@@ -90,12 +97,12 @@ function OpenList({
       <p>{`${open.rest.charAt(0).toUpperCase()}${open.rest.slice(1)}.`}</p>
       {open.gaps.map((gap) => (
         <p key={gap} class="warn">
-          {gap}
+          <Prose text={gap} />
         </p>
       ))}
       {notes.map((note) => (
         <p key={note} class="caption question-note">
-          {note}
+          <Prose text={note} />
         </p>
       ))}
     </div>
@@ -122,7 +129,7 @@ function Verdict({ answer }: { readonly answer: ExplainAnswer }) {
       {single ? null : <p class="tally">{summary}</p>}
       {notes.map((note) => (
         <p key={note} class="caption question-note">
-          {note}
+          <Prose text={note} />
         </p>
       ))}
       {single ? (
@@ -161,7 +168,7 @@ function Reasons({ answer: { ends, notes } }: { readonly answer: ConnectionAnswe
       ))}
       {notes.map((note) => (
         <p key={note} class="warn">
-          {note}
+          <Prose text={note} />
         </p>
       ))}
     </>
@@ -186,16 +193,14 @@ function Draft({ draft }: { readonly draft: AllowDraft }) {
       {summary === "" ? null : <p>{summary}</p>}
       {[...obstacles, ...warnings].map((text) => (
         <p key={text} class="note warn">
-          {text
-            .split("`")
-            .map((part, at) => (at % 2 === 0 ? part : <code key={part}>{part}</code>))}
+          <Prose text={text} />
         </p>
       ))}
       {yaml === "" ? null : (
         <>
           <pre class="yaml">{yaml}</pre>
           <p>
-            <button type="button" onClick={copy}>
+            <button type="button" onClick={copy} aria-label="Copy YAML">
               <span role="status">{feedback || "Copy YAML"}</span>
             </button>{" "}
             <span class="caption">

@@ -54,7 +54,9 @@ export function ExplainScreen() {
         <div class="head">
           <h2>How is a service routed?</h2>
           {isRouteAsked ? (
-            <Command command={`explain route ${shellQuote(caller)} ${shellQuote(service)}`} />
+            <Command
+              command={`explain route ${shellQuote(caller.trim())} ${shellQuote(service.trim())}`}
+            />
           ) : null}
         </div>
         <div class="question">

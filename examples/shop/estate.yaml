@@ -61,7 +61,7 @@ workloads:
     annotations:
       endpoint.aether.io/port: "8444"
       endpoint.aether.io/protocol: http
-      endpoint.aether.io/ports: "8444=http/1.1, 9443=tcp"
+      endpoint.aether.io/ports: "8444=http/1.1"
       metadata.endpoint.aether.io/pci: in-scope
     outbounds: [shop/database]
     attributes: { host: vm-payments-1 }
@@ -73,7 +73,7 @@ workloads:
     annotations:
       endpoint.aether.io/port: "8444"
       endpoint.aether.io/protocol: http
-      endpoint.aether.io/ports: "8444=h2, 9443=tcp"
+      endpoint.aether.io/ports: "8444=h2"
       metadata.endpoint.aether.io/pci: in-scope
     outbounds: [shop/database]
     attributes: { host: vm-payments-2 }

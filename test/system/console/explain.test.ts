@@ -75,7 +75,8 @@ describe.skipIf(NO_BROWSER !== "")("Explain and Rules", () => {
     ["payments-1", "10.20.0.0/16", "5432", "mixed"],
     ["api-1", "shop/payments", "8444", "allowed"],
     ["stg-api-1", "shop/payments", "8444", "denied"],
-    ["api-1", "shop/payments", "", "mixed"],
+    ["api-1", "shop/payments", "", "allowed"],
+    ["stg", "payments-1", "8444", "denied"],
   ])("groups %s → %s %s as the CLI does", async (from, to, target, verdict) => {
     const answer = await askBoth(...[from, to, target].filter(Boolean));
     expect(answer.verdict).toBe(verdict);
@@ -105,6 +106,8 @@ describe.skipIf(NO_BROWSER !== "")("Explain and Rules", () => {
     ["role=nope", "db-1", "80", "workload matches"],
     ["web-1", "shop/paymnts", "80", "did you mean shop/payments"],
     ["api-1", "shop/payments", "80", "it has 8444/tcp"],
+    ["cart-1", "db-3", "5432", "different IP versions"],
+    ["group:nope", "db-1", "80", "no address group"],
     ["web-1", "db-1", "http", "write 5432/tcp"],
   ])("says what is wrong with %s → %s %s", async (from, to, target, help) => {
     await open({ view: "ask", from, to, target });
@@ -112,17 +115,25 @@ describe.skipIf(NO_BROWSER !== "")("Explain and Rules", () => {
     expect((await shop.dev.run("explain", from, to, target)).stderr).toContain(help);
   });
 
-  it("offers no draft against an admin rule, and leads to that rule", async () => {
+  it("drafts an exception to an admin rule, and leads to that rule", async () => {
     const { draft, decidingRules } = await askBoth("stg-api-1", "payments-1", "8444");
     expect(draft).toMatchObject({
-      yaml: "",
-      obstacles: [expect.stringContaining("card-data/only-production")],
+      yaml: expect.stringMatching(/tier: admin\npriority: 99/),
+      obstacles: [],
+      warnings: expect.arrayContaining([
+        expect.stringMatching(/only-production.*only an operator/),
+      ]),
     });
+    await page.getByRole("button", { name: "Copy YAML" }).waitFor();
+    expect((await shop.dev.run("explain", "stg-api-1", "payments-1")).stdout).toContain(
+      "card-data/only-production",
+    );
     expect(await textOf(".deciding .yaml")).toBe(decidingRules[0]?.text);
     expect(await textOf(".deciding code")).toBe(decidingRules[0]?.scope);
     await page.getByRole("link", { name: "card-data/only-production" }).click();
     expect(await textOf(".asked-rule .yaml")).toBe(decidingRules[0]?.text);
     expect(await textOf(".ruleset-source .yaml")).toContain("# A guardrail");
+    expect(await textOf(".ruleset-source .owner")).toContain("owner: repo shop");
     expect(await page.locator(".ruleset-members a").allTextContents()).toEqual([
       "payments-1",
       "payments-2",

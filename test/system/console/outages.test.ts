@@ -69,6 +69,23 @@ describe.skipIf(NO_BROWSER !== "")("during an outage, the console", () => {
     expect(await isSamePage()).toBe(true);
   });
 
+  it("keeps the overview's panels while NATS is unreachable, and does not blame the flow-keeper", async () => {
+    await page.locator(".readiness").waitFor();
+    signal("nats-server", "SIGSTOP");
+    try {
+      await bar("NATS is unreachable");
+      // This makes the page ask for the panels again.
+      await page.evaluate(() => document.dispatchEvent(new Event("visibilitychange")));
+      await page
+        .locator(".old-panels", { hasText: "control plane is unreachable" })
+        .waitFor({ timeout: BACK_MS });
+      expect(await page.locator(".readiness").count()).toBe(1);
+    } finally {
+      signal("nats-server", "SIGCONT");
+    }
+    await isWell();
+  });
+
   it("keeps showing data fetched from services while NATS is unreachable", async () => {
     await page.getByRole("link", { name: "Changes" }).click();
     const arrived = page.locator(".commits tbody tr", { hasText: /host/ }).first();
@@ -90,6 +107,8 @@ describe.skipIf(NO_BROWSER !== "")("during an outage, the console", () => {
     signal("agent-gateway", "SIGSTOP");
     try {
       await bar("The agent-gateway is not responding");
+      await bar("Showing data as of");
+      expect(await page.locator(".link-state").textContent()).toContain("out of date");
       const sentence = page.locator(".sentence", { hasText: "agent states are unknown" });
       await sentence.waitFor({ timeout: NOTICED_MS });
       expect(await page.locator(".verdict .good").count()).toBe(0);

@@ -201,7 +201,7 @@ export {
 } from "./network-policies/suggest-network-policies.ts";
 export { type ObservedShare, observedShares } from "./routes/observed-shares.ts";
 export type { ResolvedRoute, RoutedEndpoint, RoutedPort } from "./routes/resolved-route.ts";
-export { RouteDenials } from "./routes/route-denials.ts";
+export { type DeniedEndpoints, RouteDenials } from "./routes/route-denials.ts";
 export {
   dataplaneOf,
   RouteModel,

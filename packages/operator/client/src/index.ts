@@ -230,6 +230,13 @@ export {
   splitDivider,
 } from "./matrix/matrix-grouping.ts";
 export {
+  formatGroupName,
+  insideLines,
+  type MatrixLine,
+  omittedTexts,
+  outsideLines,
+} from "./matrix/matrix-lines.ts";
+export {
   BY_ID,
   type MatrixQuery,
   type MatrixSide,
@@ -267,6 +274,7 @@ export {
   rankText,
   routeModelOf,
   routeView,
+  routeWarnings,
 } from "./routes/route-view.ts";
 export { authorText } from "./text/author-text.ts";
 export { enumName } from "./text/enum-name.ts";

@@ -14,12 +14,14 @@ export interface WorkloadGroup {
 
 /**
  * Groups workloads by the value of a label, in byte order, with unlabelled workloads last. If there
- * are more than `most` groups, the largest are kept and one overflow group holds the rest.
+ * are more than `most` groups, one overflow group holds the rest. Those that `findConnected` marks are kept
+ * first, and then the largest.
  */
 export function groupWorkloads(
   members: readonly number[],
   labelOf: (at: number) => string | undefined,
   most: number,
+  findConnected?: (groups: readonly (readonly number[])[]) => readonly boolean[],
 ): readonly WorkloadGroup[] {
   const groups = Array.from(Map.groupBy(members, labelOf), ([value, each]) => ({
     value,
@@ -28,7 +30,14 @@ export function groupWorkloads(
   const byName = (a: { value: string | undefined }, b: { value: string | undefined }) =>
     Number(a.value === undefined) - Number(b.value === undefined) ||
     compareBytes(a.value ?? "", b.value ?? "");
-  const sorted = groups.toSorted((a, b) => b.members.length - a.members.length || byName(a, b));
+  const marks = groups.length > most ? findConnected?.(groups.map((each) => each.members)) : [];
+  const connected = new Set(groups.filter((_, at) => marks?.[at]));
+  const sorted = groups.toSorted(
+    (a, b) =>
+      Number(connected.has(b)) - Number(connected.has(a)) ||
+      b.members.length - a.members.length ||
+      byName(a, b),
+  );
   const rest = sorted.splice(groups.length > most ? most - 1 : most);
   const named = sorted
     .sort(byName)

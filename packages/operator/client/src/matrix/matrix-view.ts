@@ -22,6 +22,8 @@ const ADDRESSES_MAX = 40;
 /** The grouping key that gives each workload its own group. */
 export const BY_ID = "id";
 
+type Groups = readonly (readonly number[])[];
+
 /** Grouping and filters for a connection matrix. */
 export interface MatrixQuery {
   /** A label key or another grouping of `matrix-grouping.ts`; `id` for single workloads. */
@@ -54,6 +56,8 @@ export interface MatrixView {
    * have one row for each group of workloads in `rows`. Present only if there are outbound rules.
    */
   readonly outbound?: Pick<MatrixView, "columns" | "cells">;
+  /** Number of prefixes and address groups beyond the limit. Absent if there are none. */
+  readonly omittedAddresses?: number;
   /** The first names in the sources' rules, with cells like those of `outbound`. Absent without any. */
   readonly domains?: {
     readonly names: readonly string[];
@@ -76,25 +80,38 @@ export function matrixView(
   query: MatrixQuery,
   maxGroups = GROUPS_MAX,
 ): MatrixView {
-  const side = (filter: string) => {
+  const [from = [], to = []] = [query.callers, query.called].map((filter) => {
     const parsed = parseFilter(filter, workloads);
-    const members = [...workloads.keys()].filter((at) => {
-      const workload = workloads[at];
-      return workload !== undefined && matchesFilter(parsed, workload);
-    });
-    const labelOf = (at: number) => {
-      if (query.by === BY_ID) return workloads[at]?.id;
-      return groupKeyOf(query.by, workloads[at]?.labels ?? {});
-    };
-    return groupWorkloads(members, labelOf, maxGroups).map(sideOf);
+    return workloads.flatMap((workload, at) => (matchesFilter(parsed, workload) ? at : []));
+  });
+  const labelOf = (at: number) =>
+    query.by === BY_ID ? workloads[at]?.id : groupKeyOf(query.by, workloads[at]?.labels ?? {});
+  const reaching = (groups: Groups) =>
+    connectionMatrix(reach, groups, [to]).map(([cell]) => Boolean(cell?.pairs));
+  const reached = (groups: Groups) =>
+    (connectionMatrix(reach, [from], groups)[0] ?? []).map(({ pairs }) => pairs > 0);
+  const connected = (groups: Groups) => {
+    const others = reached(groups);
+    return reaching(groups).map((is, at) => is || others[at] === true);
   };
-  const columns = side(query.called);
-  const callers = side(query.callers);
+  const side = (members: readonly number[], findConnected: (groups: Groups) => boolean[]) =>
+    groupWorkloads(members, labelOf, maxGroups, findConnected).map(sideOf);
+  // With one filter, the rows and the columns are the same groups.
+  const isSymmetric = query.callers === query.called;
+  const columns = side(to, isSymmetric ? connected : reached);
+  const callers = isSymmetric ? columns : side(from, reaching);
   const called = columns.map(({ members }) => members);
   const sources = callers.map(({ members }) => members);
   // A source filter selects workloads, so omit the address rows when one is set.
-  const addresses = query.callers === "" ? addressSides(configuration, "rules") : [];
+  const allAddresses = query.callers === "" ? addressSides(configuration, "rules") : [];
+  const addresses = allAddresses.slice(0, ADDRESSES_MAX);
   const isOutboundShown = query.called === "" && hasOutboundRules(configuration);
+  // A prefix that holds only workloads is covered by their columns, which also ask their end.
+  const named = (isOutboundShown ? addressSides(configuration, "outbound") : []).filter(
+    ({ cidrs }) => reach.hasOutside(cidrs),
+  );
+  const omittedAddresses =
+    allAddresses.length - addresses.length + named.splice(ADDRESSES_MAX).length;
   return {
     rows: [...callers, ...addresses],
     columns,
@@ -102,21 +119,18 @@ export function matrixView(
       ...connectionMatrix(then, sources, called),
       ...addresses.map(({ cidrs }) => addressRow(then, cidrs, called)),
     ]),
-    ...(isOutboundShown && { outbound: outboundView(reach, configuration, callers) }),
+    ...(isOutboundShown && { outbound: outboundView(reach, named, callers) }),
+    ...(omittedAddresses > 0 && { omittedAddresses }),
     ...(isOutboundShown && domainView(reach, callers)),
   };
 }
 
 function outboundView(
   reach: Reachability,
-  configuration: Configuration,
+  named: readonly MatrixSide[],
   callers: readonly MatrixSide[],
 ): Pick<MatrixView, "columns" | "cells"> {
   const outside = addressSide("(outside)", ["0.0.0.0/0", "::/0"]);
-  // A prefix that holds only workloads is covered by their columns, which also ask their end.
-  const named = addressSides(configuration, "outbound").filter(({ cidrs }) =>
-    reach.hasOutside(cidrs),
-  );
   const columns = [outside, ...named];
   const groups = callers.map(({ members }) => members);
   const cells = withLaterCells(reach, (then) => {
@@ -162,5 +176,5 @@ function addressSides({ addressGroups, rulesets }: Configuration, list: RuleList
       .filter(({ name }) => named.has(name))
       .map(({ name, cidrs }) => addressSide(`group:${name}`, cidrs)),
     ...[...prefixes].sort().map((cidr) => addressSide(cidr, [cidr])),
-  ].slice(0, ADDRESSES_MAX);
+  ];
 }

@@ -1,4 +1,5 @@
 import {
+  type DeniedEndpoints,
   dataplaneOf,
   denialWarnings,
   endpointWarnings,
@@ -14,7 +15,7 @@ import {
   type RouteWarning,
 } from "@ringwall/analysis";
 import { OperatorError } from "@ringwall/basics";
-import { isHostedPod, NAMESPACE_LABEL } from "@ringwall/policy";
+import { isHostedPod, NAMESPACE_LABEL, type WorkloadSpec } from "@ringwall/policy";
 import {
   explainRoute,
   type Route,
@@ -85,7 +86,6 @@ export function routeView(
   const caller = findWorkload(estate, id);
   checkService(estate, service);
   const { configuration } = estate;
-  const workloads = estate.workloads.map(({ workload }) => workload);
   // A cluster can have thousands of followed routes to other Services.
   const routes = configuration.routes.filter(
     (each) => !each.followed || (!byName && servicesReached(each)?.has(service)),
@@ -93,12 +93,7 @@ export function routeView(
   const { selected, verdicts } = explainRoute(dataplaneOf(caller), service, routes);
   const resolver = routeModelOf(estate);
   const route = byName ? resolver.namedRouteOf(caller, service) : resolver.routeOf(caller, service);
-  const denials = withSizeLimitError(() =>
-    new RouteDenials({ configuration, workloads, model }, [caller.workload], [route]).denied(
-      caller.workload,
-      route,
-    ),
-  );
+  const [denials = []] = denialsOf(estate, model, route, [caller.workload]);
   const denied = new Set(denials.flatMap(({ endpoints }) => endpoints));
   const primary = route.ports.filter(({ isSecondary }) => !isSecondary);
   const first = primary[0]?.shares ?? [];
@@ -136,12 +131,49 @@ export function routeView(
     verdicts,
     state: route.state,
     excluded: route.excluded,
-    warnings: [
-      ...endpointWarnings(route),
-      ...podWarnings(caller.workload, route),
-      ...denialWarnings(route, denials),
-    ],
+    warnings: [...endpointWarnings(route), ...callerWarnings(caller.workload, route, denials)],
   };
+}
+
+/** Returns the warnings of `routeView` for all callers of a route, each with those that get it. Throws OperatorError. */
+export function routeWarnings(
+  estate: FleetSnapshot,
+  model: FleetModel,
+  route: ResolvedRoute,
+  callers: readonly WorkloadSpec[],
+): Map<string, string[]> {
+  const all = callers.map(({ id }) => id);
+  const found = new Map(endpointWarnings(route).map(({ message }) => [message, all]));
+  const denials = denialsOf(estate, model, route, callers);
+  for (const [at, caller] of callers.entries()) {
+    for (const { message } of callerWarnings(caller, route, denials[at] ?? [])) {
+      const ids = found.get(message) ?? [];
+      ids.push(caller.id);
+      found.set(message, ids);
+    }
+  }
+  return found;
+}
+
+function callerWarnings(
+  caller: WorkloadSpec,
+  route: ResolvedRoute,
+  denials: readonly DeniedEndpoints[],
+): RouteWarning[] {
+  return [...podWarnings(caller, route), ...denialWarnings(route, denials)];
+}
+
+function denialsOf(
+  { configuration, workloads: effective }: FleetSnapshot,
+  model: FleetModel,
+  route: ResolvedRoute,
+  callers: readonly WorkloadSpec[],
+): DeniedEndpoints[][] {
+  const workloads = effective.map(({ workload }) => workload);
+  return withSizeLimitError(() => {
+    const denials = new RouteDenials({ configuration, workloads, model }, callers, [route]);
+    return callers.map((caller) => denials.denied(caller, route));
+  });
 }
 
 /** Says which endpoints a route prefers, and what it does when one fails. Empty for a route without such options. */

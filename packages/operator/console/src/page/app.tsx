@@ -106,7 +106,7 @@ function Screen() {
 
 function ConnectionIndicator() {
   const now = link.value;
-  const isLive = now?.state === "live";
+  const isLive = now?.state === "live" && now.downServices.length === 0;
   return (
     <span class="link-state">
       {now?.environment ? <span class="environment">{now.environment}</span> : null}
@@ -118,7 +118,9 @@ function ConnectionIndicator() {
           ? "live"
           : now === undefined || now.state === "connecting"
             ? "connecting"
-            : "disconnected"}
+            : now.state === "live"
+              ? "out of date"
+              : "disconnected"}
       </span>
     </span>
   );

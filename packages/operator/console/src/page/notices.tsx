@@ -2,6 +2,7 @@ import type { ComponentChildren } from "preact";
 import type { LinkAnswer } from "../shared/queries.ts";
 import { link } from "./client.ts";
 import { Command } from "./components/command.tsx";
+import { Prose } from "./components/prose.tsx";
 import { formatClock } from "./components/time.tsx";
 
 /** The data that is unavailable while each service is down. */
@@ -21,9 +22,7 @@ export function Notices() {
       <ConnectionNotice now={now} />
       {now.state === "live" && now.serverProblems.length > 0 ? <ServersNotice now={now} /> : null}
       {now.held === "" ? null : <HeldNotice now={now} />}
-      {now.state === "live" && (now.downServices?.length ?? 0) > 0 ? (
-        <ServiceDownNotice now={now} />
-      ) : null}
+      {now.state === "live" && now.downServices.length > 0 ? <ServiceDownNotice now={now} /> : null}
     </section>
   );
 }
@@ -90,7 +89,7 @@ function HeldNotice({ now }: { readonly now: LinkAnswer }) {
           <Command command={now.acceptCommand} />
         </>
       ) : (
-        `${now.holdAdvice}.`
+        <Prose text={`${now.holdAdvice}.`} />
       )}
     </Banner>
   );
@@ -99,9 +98,10 @@ function HeldNotice({ now }: { readonly now: LinkAnswer }) {
 function ServiceDownNotice({ now }: { readonly now: LinkAnswer }) {
   return (
     <>
-      {now.downServices?.map((service) => (
+      {now.downServices.map(({ name: service, heardUnixMs }) => (
         <Banner key={service} tone="warn" title={`The ${service} is not responding`}>
-          Unavailable: {DATA_BY_SERVICE[service]}. Hosts keep their policy.
+          Unavailable: {DATA_BY_SERVICE[service]}.{" "}
+          {heardUnixMs === 0 ? null : <AsOf unixMs={heardUnixMs} />} Hosts keep their policy.
         </Banner>
       ))}
     </>

@@ -15,7 +15,7 @@ export function SampleNotice() {
       {isSample ? (
         <section aria-label="Sample data">
           <strong>Sample data.</strong> The flows on these screens were made up for the example, not
-          observed.
+          observed. Even those of past days get their verdicts from the current rules.
         </section>
       ) : null}
     </div>

@@ -67,6 +67,7 @@ export interface DayOfDenials {
 
 /** The overview's data that comes from observed flows. Counts include unlisted entries. */
 export interface SummaryAnswer {
+  readonly computedUnixMs: number;
   readonly groups: readonly GroupVerdict[];
   readonly groupCount: number;
   readonly safeCount: number;

@@ -1,3 +1,4 @@
+import type { MatrixLine } from "@ringwall/client";
 import type { FlowLink } from "./flows.ts";
 
 /** How many pairs between two groups the rules allow. `nobody` means that there are no pairs. */
@@ -56,6 +57,10 @@ export interface MatrixAnswer {
   readonly rows: readonly MatrixGroup[];
   readonly columns: readonly MatrixGroup[];
   readonly cells: readonly (readonly Cell[])[];
+  /** What the rows may reach outside the fleet. Empty without outbound rules. */
+  readonly outside: readonly MatrixLine[];
+  /** Sentences about the rows and destinations that are left out. */
+  readonly omitted: readonly string[];
   readonly workloads: number;
   /** Notes on always-accept ports and guests, which the cells do not show. */
   readonly alwaysAccept: readonly string[];
@@ -118,6 +123,8 @@ export interface FlowsAnswer {
   readonly cells: ReadonlyMap<string, FlowCounts>;
   /** Number of observed sources (addresses and address groups) that match no row. */
   readonly strangers: number;
+  /** Connections that were not allowed, and whose workloads are in no row or column any more. */
+  readonly departed?: number;
   /** True if the flow data is complete. Only then does a missing entry prove no traffic. */
   readonly isWhole: boolean;
   /** Number of workloads with incomplete flow data. */

@@ -19,8 +19,8 @@ export interface LinkAnswer {
   readonly role: "" | "viewer" | "observer";
   /** Time of the latest response, in Unix milliseconds. 0 before the first. */
   readonly heardUnixMs: number;
-  /** Services with no responding instance. Undefined if unknown. */
-  readonly downServices: readonly string[] | undefined;
+  /** The services that are known to have no responding instance, each with the time of its last answer. */
+  readonly downServices: readonly { readonly name: string; readonly heardUnixMs: number }[];
   /** Sentences about faulty NATS servers and the quorum. Empty if none is known. */
   readonly serverProblems: readonly string[];
   /** What to do instead of `acceptCommand` while a server is faulty; otherwise empty. */

@@ -54,7 +54,7 @@ export interface ShareRow {
 /** The callers that take one route. */
 export interface CallerGroup
   extends Pick<RouteAnswer, "selected" | "ports" | "notes" | "warnings" | "candidates"> {
-  /** The first few. `candidates` and `warnings` are those of the first. */
+  /** The first few. `candidates` and `ports` are those of the first. */
   readonly callers: readonly string[];
   readonly callerCount: number;
   /** The number of callers whose flows were read. */
@@ -70,5 +70,6 @@ export interface ServiceAnswer {
   readonly endpointCount: number;
   /** The largest group comes first. */
   readonly groups: readonly CallerGroup[];
+  readonly moreGroups: number;
   readonly flows: Loadable<true>;
 }

@@ -7,12 +7,19 @@ const MAX_MISSED_POLLS = 2;
 /** Follows which service instances answer, and bridges a single missed poll. */
 export class ServiceTracker {
   readonly #missedPolls = new Map<string, number>();
+  /** When each service last answered, in Unix milliseconds. */
+  readonly #answeredAt = new Map<string, number>();
   /** The latest polls that any instance answered, newest first. */
   #polls: readonly (readonly ServiceStatusResponse[])[] = [];
 
   /** The needed services with no responding instance. */
   get down(): readonly string[] {
     return NEEDED_SERVICES.filter((name) => (this.#missedPolls.get(name) ?? 0) >= MAX_MISSED_POLLS);
+  }
+
+  /** When a service last answered, in Unix milliseconds. 0 if it never has. */
+  answeredAt(service: string): number {
+    return this.#answeredAt.get(service) ?? 0;
   }
 
   /**
@@ -36,6 +43,7 @@ export class ServiceTracker {
     for (const name of NEEDED_SERVICES) {
       const missed = missing.includes(name) ? (this.#missedPolls.get(name) ?? 0) + 1 : 0;
       this.#missedPolls.set(name, missed);
+      if (missed === 0) this.#answeredAt.set(name, Date.now());
     }
     if (answers.length > 0) this.#polls = [answers, ...this.#polls].slice(0, MAX_MISSED_POLLS);
   }

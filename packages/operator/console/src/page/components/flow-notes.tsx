@@ -1,5 +1,6 @@
 import type { FlowGaps } from "../../shared/flows.ts";
 import type { Problem } from "../../shared/queries.ts";
+import { link } from "../client.ts";
 import { formatCount } from "./numbers.ts";
 import { ProblemNote } from "./problem.tsx";
 import { WorkloadLink } from "./view-link.tsx";
@@ -43,12 +44,18 @@ export function LeftOutNote({ workloads }: { readonly workloads: number }) {
   );
 }
 
+/** Says why no flows arrive. */
+export function flowOutageText(): string {
+  const isConnected = link.value?.state === "live";
+  return `Flow data is unavailable: ${isConnected ? "the flow-keeper is not responding" : "the control plane is unreachable"}.`;
+}
+
 /** Shown in place of flows that could not be loaded. */
 export function FlowProblem({ problem }: { readonly problem: Problem }) {
   const texts: Partial<Record<Problem["kind"], Omit<Problem, "kind">>> = {
     denied: { message: "Your role may not see flows.", hint: "Flows need the role observer." },
     unavailable: {
-      message: "Flow data is unavailable: the flow-keeper is not responding.",
+      message: flowOutageText(),
       hint: "The console keeps trying.",
     },
   };

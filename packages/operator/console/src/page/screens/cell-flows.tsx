@@ -12,7 +12,10 @@ interface CellFlowsProps {
 }
 
 /** Names the ports of a matrix cell that were not allowed, and links to the cell's flows. */
-export function CellFlows({ cell: { flows, callers, called }, query }: CellFlowsProps) {
+export function CellFlows({
+  cell: { flows, callers, called, restrictions },
+  query,
+}: CellFlowsProps) {
   // Flows are summed by label, so there are no sums for single workloads.
   const { answer } = useQuery("seen", { ...query, by: query.by === "id" ? "" : query.by });
   const seen =
@@ -27,6 +30,12 @@ export function CellFlows({ cell: { flows, callers, called }, query }: CellFlows
       verdict: "denied",
       ...(outbound ? { ...flows.outbound, direction: "outbound" } : flows.inbound),
     }) as const;
+  // Each end records its own verdict, and a destination never sees what the source drops.
+  const hasOutbound =
+    callers.kind !== "addresses" && restrictions.some(({ end }) => end === "source");
+  const atSource = { view: "flows", ...flows.outbound, direction: "outbound" } as const;
+  const atDestination = { view: "flows", ...flows.inbound } as const;
+  const isDeniedAtSource = Boolean(seen?.deniedAtSource);
   return (
     <>
       {denied.length === 0 ? null : (
@@ -51,9 +60,14 @@ export function CellFlows({ cell: { flows, callers, called }, query }: CellFlows
         </>
       )}
       <p class="further">
-        <ViewLink class="button" to={{ view: "flows", ...flows.inbound }}>
+        <ViewLink class="button" to={isDeniedAtSource ? atSource : atDestination}>
           Show flows
         </ViewLink>
+        {isDeniedAtSource || hasOutbound ? (
+          <ViewLink class="button" to={isDeniedAtSource ? atDestination : atSource}>
+            As the {isDeniedAtSource ? "destinations" : "sources"} saw them
+          </ViewLink>
+        ) : null}
       </p>
     </>
   );

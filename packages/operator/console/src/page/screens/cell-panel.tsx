@@ -2,10 +2,11 @@ import { type CellAnswer, groupingName, type MatrixGroup } from "../../shared/ma
 import type { MatrixParams } from "../../shared/queries.ts";
 import { useQuery } from "../client.ts";
 import { ActionBadge } from "../components/badges.tsx";
-import { Command } from "../components/command.tsx";
+import { Command, shellQuote } from "../components/command.tsx";
 import { formatCount, formatNumber } from "../components/numbers.ts";
 import { usePanelFocus } from "../components/panel-focus.ts";
 import { QueryResult } from "../components/problem.tsx";
+import { Prose } from "../components/prose.tsx";
 import { RuleLink } from "../components/rule-link.tsx";
 import { ViewLink } from "../components/view-link.tsx";
 import { updateViewState, viewState } from "../view-state.ts";
@@ -132,7 +133,11 @@ function Restrictions({ cell: { restrictions, callers } }: { readonly cell: Cell
 
 /** Warns of ports that are open whatever the rules say. */
 export function AlwaysAcceptNotes({ notes }: { readonly notes: readonly string[] }) {
-  return notes.length === 0 ? null : <p class="note warn">{notes.join(" ")}</p>;
+  return notes.length === 0 ? null : (
+    <p class="note warn">
+      <Prose text={notes.join(" ")} />
+    </p>
+  );
 }
 
 function NotEnforcedNote({ called: { open, size } }: { readonly called: MatrixGroup }) {
@@ -164,14 +169,13 @@ export function groupFilter(filter: string, { terms = [] }: MatrixGroup): string
 function DrillDown({ callers, called, query, next }: DrillDownProps) {
   const { by } = query;
   if (by === "id") {
-    if (callers.kind !== "label") return null;
-    const port = "443/tcp";
+    if (callers.kind === "rest" || called.kind === "rest") return null;
     return (
       <p>
-        <ViewLink to={{ view: "ask", from: callers.key, to: called.key, target: port }}>
-          Explain one port
-        </ViewLink>
-        <Command command={`explain ${callers.key} ${called.key} ${port}`} />
+        <ViewLink to={{ view: "ask", from: callers.key, to: called.key }}>
+          Explain each port
+        </ViewLink>{" "}
+        <Command command={`explain ${shellQuote(callers.key)} ${shellQuote(called.key)}`} />
       </p>
     );
   }

@@ -4,9 +4,10 @@ import { type QueryState, useQuery } from "../client.ts";
 import { Command, shellQuote } from "../components/command.tsx";
 import { formatCount } from "../components/numbers.ts";
 import { QueryResult } from "../components/problem.tsx";
+import { Prose } from "../components/prose.tsx";
 import { updateViewState, viewState } from "../view-state.ts";
 import { AlwaysAcceptNotes, CellPanel } from "./cell-panel.tsx";
-import { FlowLegend } from "./flow-marks.tsx";
+import { FlowLegend } from "./flow-legend.tsx";
 import { GroupControls } from "./group-controls.tsx";
 import { MatrixTable } from "./matrix-table.tsx";
 import { Neighbours } from "./neighbours.tsx";
@@ -36,7 +37,13 @@ export function MatrixScreen() {
       <QueryResult of={answered} what="rules">
         {(answer) => (
           <>
-            <Legend seen={seen} />
+            {answer.rows.length === 0 || answer.columns.length === 0 ? (
+              <p class="note">
+                No workload matches the {answer.columns.length === 0 ? "destinations" : "sources"}.
+              </p>
+            ) : (
+              <Legend seen={seen} />
+            )}
             <AlwaysAcceptNotes notes={answer.alwaysAccept} />
             <div class={isPanelOpen ? "beside" : undefined}>
               <MatrixTable answer={answer} seen={seen?.answer} />
@@ -51,6 +58,7 @@ export function MatrixScreen() {
                 <Neighbours key={group} answer={answer} group={group} />
               )}
             </div>
+            <Outside answer={answer} />
           </>
         )}
       </QueryResult>
@@ -63,6 +71,44 @@ export function matrixCommand({ by, callers, called }: MatrixParams): string {
   const option = (name: string, text: string) =>
     text === "" ? "" : ` --${name} ${shellQuote(text)}`;
   return `matrix --group-by ${shellQuote(by)}${option("callers", callers)}${option("called", called)}`;
+}
+
+/** Lists what the sources' outbound rules allow beyond the matrix's columns. */
+function Outside({ answer: { outside, omitted } }: { readonly answer: MatrixAnswer }) {
+  return (
+    <>
+      {outside.length === 0 ? null : (
+        <section class="outside">
+          <h2>Allowed outside the fleet</h2>
+          <table class="plain-table stacked">
+            <thead>
+              <tr>
+                <th scope="col">Source</th>
+                <th scope="col">Destination</th>
+                <th scope="col">Sources allowed</th>
+                <th scope="col">Ports</th>
+              </tr>
+            </thead>
+            <tbody>
+              {outside.map(({ caller, called, pairs, ports }) => (
+                <tr key={`${caller} ${called}`}>
+                  <th scope="row">{caller}</th>
+                  <td>{called}</td>
+                  <td>{pairs}</td>
+                  <td>{ports}</td>
+                </tr>
+              ))}
+            </tbody>
+          </table>
+        </section>
+      )}
+      {omitted.map((text) => (
+        <p key={text} class="caption">
+          <Prose text={text} />
+        </p>
+      ))}
+    </>
+  );
 }
 
 function HideEverywhere({ answer }: { readonly answer: MatrixAnswer | undefined }) {

@@ -35,7 +35,7 @@ function Service({
   readonly service: string;
   readonly answer: ServiceAnswer;
 }) {
-  const { endpoints, endpointCount, groups, flows } = answer;
+  const { endpoints, endpointCount, groups, moreGroups, flows } = answer;
   return (
     <>
       <section>
@@ -54,6 +54,9 @@ function Service({
             flows={flows.state}
           />
         ))}
+        {moreGroups > 0 ? (
+          <p class="caption">and {formatCount(moreGroups, "more route")} with fewer callers</p>
+        ) : null}
       </section>
       <section>
         <h2>Endpoints</h2>
@@ -123,7 +126,7 @@ function Route({ service, group, flows }: RouteProps) {
 }
 
 function Shares({
-  group: { selected, shares, ports, declaredPort, sampled, callerCount },
+  group: { selected, shares, ports, declaredPort, callers, sampled, callerCount },
   flows,
 }: Omit<RouteProps, "service">) {
   if (shares.length === 0) return null;
@@ -166,7 +169,9 @@ function Shares({
       ) : null}
       {declaredPort === "" ? null : (
         <>
-          <p class="caption">Declared: for {declaredPort}. The shares differ by port:</p>
+          <p class="caption">
+            Declared: for {declaredPort}. The shares of {callers[0]} differ by port:
+          </p>
           <PortShares ports={ports} />
         </>
       )}

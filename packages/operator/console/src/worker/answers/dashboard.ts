@@ -68,6 +68,7 @@ export async function summaryAnswer(
   const { groupCount, safeCount, unusedCount, unknownCount, missingCount } = summary;
   const names = ruleNames(estate.configuration);
   return {
+    computedUnixMs: Date.now(),
     groupCount,
     safeCount,
     unusedCount,

@@ -139,7 +139,7 @@ export function routeAnswer(
 ): RouteAnswer | undefined {
   const estate = fleetView.ruled;
   if (estate === undefined) return undefined;
-  const view = routeView(estate, fleetView.model, workload, service, byName);
+  const view = routeView(estate, fleetView.model, workload.trim(), service.trim(), byName);
   const { selected, isDeclared, shares, isUniform, ports, warnings, verdicts } = view;
   return {
     selected: selected === undefined ? "" : routeTitle(selected),
@@ -169,7 +169,8 @@ export function routeAnswer(
   };
 }
 
-function toSentence(text: string): string {
+/** Gives a message of the CLI a capital letter and a full stop. */
+export function toSentence(text: string): string {
   return `${text.charAt(0).toUpperCase()}${text.slice(1)}.`;
 }
 

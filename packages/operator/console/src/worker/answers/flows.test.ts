@@ -65,6 +65,13 @@ describe("observed flows in the matrix", () => {
     expect(strangers).toBe(0);
   });
 
+  it("are counted if they were denied, and their workloads are gone", () => {
+    const sides = { rows: rows.filter(({ kind }) => kind !== "rest"), columns };
+    const groups = [flow(["gone", "gone"], "api", 7n, 7n)];
+    const answer = assignFlowsToCells(sides, create(GroupFlowsResponseSchema, { groups }));
+    expect(answer).toMatchObject({ departed: 7, strangers: 0 });
+  });
+
   it("are requested only for the filtered workloads, and not at all if none match", async () => {
     const { fleetView } = createTestFleet({ "web-1": "web", "db-1": "db", "db-2": "db" });
     const asked: unknown[] = [];

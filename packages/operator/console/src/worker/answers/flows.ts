@@ -81,7 +81,8 @@ export async function flowsAnswer(
   const cells = addOutboundDenials(matrix, inbound.cells, sent);
   const addressGroups = configuration.addressGroups.map((group) => group.name);
   const outbound = outboundDenials(matrix, { ...query, by: grouping }, sent, addressGroups);
-  return { matrix: name, ...inbound, cells, outbound };
+  const departed = (inbound.departed ?? 0) + departedDenials(matrix, sent.groups);
+  return { matrix: name, ...inbound, cells, outbound, departed };
 }
 
 /** Replaces the workloads' values for several labels with the key of their group, twice. */
@@ -181,7 +182,7 @@ export function assignFlowsToCells(
     const row =
       group.caller.length === 1 ? addressRow(rows, group) : findLabelGroup(rows, group.caller);
     const column = findLabelGroup(columns, group.callee);
-    if (row === undefined) strangers.add(group.caller.join());
+    if (row === undefined && group.caller.length === 1) strangers.add(group.caller.join());
     if (row === undefined || column === undefined) continue;
     const key = flowCellKey(row, column);
     const known = cells.get(key);
@@ -192,7 +193,20 @@ export function assignFlowsToCells(
       notAllowed: (known?.notAllowed ?? 0) + Number(group.notAllowed),
     });
   }
-  return { cells, strangers: strangers.size, isWhole: missing === 0 && !more, missing };
+  const departed = departedDenials({ rows, columns }, groups);
+  return { cells, strangers: strangers.size, departed, isWhole: missing === 0 && !more, missing };
+}
+
+/** Counts the denied connections with an end whose labels no registered workload has. */
+function departedDenials(
+  { rows, columns }: Pick<MatrixAnswer, "rows" | "columns">,
+  groups: readonly FlowGroup[],
+): number {
+  const isGone = (sides: readonly MatrixGroup[], values: readonly string[]) =>
+    values.length > 1 && findLabelGroup(sides, values) === undefined;
+  return groups
+    .filter(({ caller, callee }) => isGone(rows, caller) || isGone(columns, callee))
+    .reduce((sum, { notAllowed }) => sum + Number(notAllowed), 0);
 }
 
 /** Adds a group's port to a cell's denied ports, most connections first, if it was not allowed. */

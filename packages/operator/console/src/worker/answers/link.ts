@@ -18,7 +18,10 @@ export function linkAnswer(
     user: link.user,
     role: link.role,
     heardUnixMs: live.heardUnixMs,
-    downServices: fleetView.isOld ? [] : live.downServices,
+    downServices: (fleetView.isOld ? [] : (live.downServices ?? [])).map((name) => ({
+      name,
+      heardUnixMs: live.serviceTracker.answeredAt(name),
+    })),
     serverProblems: live.serverProblems,
     holdAdvice: live.holdAdvice,
     held: live.held,

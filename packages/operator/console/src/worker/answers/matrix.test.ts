@@ -15,6 +15,22 @@ describe("matrixAnswer", () => {
     expect(callers()).toEqual(["api"]);
   });
 
+  it("keeps the groups that reach the destinations when it merges others", () => {
+    const roles = Array.from({ length: 45 }, (_, at) => `r${at + 10}`);
+    const hosts = Object.fromEntries([...roles, "db"].map((role) => [`${role}-1`, role]));
+    const rules = [
+      {
+        peers: [{ workloads: { role: ["r53", "r54"] } }],
+        entries: [{ protocol: "tcp", ports: ["5432"] }],
+      },
+    ];
+    const { fleetView } = createTestFleet(hosts, [{ name: "db", scope: { role: ["db"] }, rules }]);
+    for (const called of ["role=db", ""]) {
+      const { rows = [] } = matrixAnswer(fleetView, { by: "role", callers: "", called }) ?? {};
+      expect(rows.map(({ key }) => key)).toEqual(expect.arrayContaining(["r53", "r54", "(rest)"]));
+    }
+  });
+
   it("still answers while a filter is incomplete, and reports the syntax error", () => {
     const { fleetView } = createTestFleet({ "web-1": "web", "db-1": "db" });
     const answer = matrixAnswer(fleetView, { by: "role", callers: "web-1 role=", called: "" });

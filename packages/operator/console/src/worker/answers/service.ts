@@ -2,11 +2,13 @@ import { OperatorError } from "@ringwall/basics";
 import {
   endpointPortsText,
   type FlowSelection,
+  formatIdList,
   type LoadedFlows,
   observedShares,
   percentText,
   portText,
   type ResolvedRoute,
+  routeWarnings,
 } from "@ringwall/client";
 import { inboundTags, SERVICE_TAG } from "@ringwall/routes";
 import type { RouteAnswer } from "../../shared/explain.ts";
@@ -14,7 +16,7 @@ import type { EndpointRow, ServiceAnswer, Share, ShareRow } from "../../shared/s
 import { problemOf } from "../cached-value.ts";
 import type { FleetView } from "../fleet-view.ts";
 import type { FlowStore } from "../flow-store.ts";
-import { routeAnswer } from "./explain.ts";
+import { routeAnswer, toSentence } from "./explain.ts";
 import { type ServiceIndex, serviceIndex } from "./services.ts";
 
 const MAX_ENDPOINTS = 200;
@@ -42,7 +44,7 @@ export function serviceAnswer(
   }
   const { loaded, state } = readFlows(flows, selectionOf(index, service));
   const today = Math.floor(Date.now() / DAY_MS);
-  const groups = routesOf(index, service).flatMap(([route, { first: sampled, count }]) => {
+  const groups = routesOf(index, service).flatMap(([route, { first: sampled, lists, count }]) => {
     const explained = routeAnswer(
       fleetView,
       { workload: sampled[0] ?? "", service },
@@ -56,7 +58,11 @@ export function serviceAnswer(
       selected: explained.selected,
       ports: explained.ports,
       notes: explained.notes,
-      warnings: explained.warnings,
+      warnings: Array.from(
+        routeWarnings(index.estate, fleetView.model, route, lists.flat()),
+        ([message, ids]) =>
+          toSentence(ids.length === count ? message : `for ${formatIdList(ids)}: ${message}`),
+      ),
       // The routes that do not match the first caller say nothing about the others.
       candidates: explained.candidates.filter(({ rank }) => rank !== "-"),
       callers: sampled.slice(0, CALLERS_NAMED),
@@ -78,6 +84,7 @@ export function serviceAnswer(
     endpoints: endpoints.slice(0, MAX_ENDPOINTS),
     endpointCount: endpoints.length,
     groups,
+    moreGroups: Math.max(0, (index.routes.get(service)?.length ?? 0) - MAX_GROUPS),
     flows: state,
   };
 }

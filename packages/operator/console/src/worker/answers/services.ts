@@ -8,6 +8,7 @@ import {
   routeModelOf,
 } from "@ringwall/client";
 import { compareBytes } from "@ringwall/labels";
+import type { WorkloadSpec } from "@ringwall/policy";
 import { routeTitle } from "@ringwall/routes";
 import type { ServiceRow, ServicesAnswer } from "../../shared/services.ts";
 import type { FleetView } from "../fleet-view.ts";
@@ -25,6 +26,8 @@ const STATES: readonly ServiceRow["state"][] = [
 /** The callers of a route. Every pod has all producer routes, so only the first are named. */
 export interface Callers {
   readonly first: string[];
+  /** All of them, in lists that several routes share. */
+  readonly lists: (readonly WorkloadSpec[])[];
   count: number;
 }
 
@@ -61,19 +64,22 @@ export function serviceIndex(fleetView: FleetView): ServiceIndex | undefined {
 
 function callersByRoute(model: RouteModel): Map<ResolvedRoute, Callers> {
   const found = new Map<ResolvedRoute, Callers>();
-  const add = (route: ResolvedRoute, ids: readonly string[]) => {
-    const callers = found.get(route) ?? { first: [], count: 0 };
-    callers.first.push(...ids.slice(0, CALLERS_SAMPLED - callers.first.length));
-    callers.count += ids.length;
+  const add = (route: ResolvedRoute, specs: readonly WorkloadSpec[]) => {
+    const callers = found.get(route) ?? { first: [], lists: [], count: 0 };
+    callers.first.push(
+      ...specs.slice(0, CALLERS_SAMPLED - callers.first.length).map(({ id }) => id),
+    );
+    callers.lists.push(specs);
+    callers.count += specs.length;
     found.set(route, callers);
   };
   const fleet = model.fleet.filter(({ workload }) => workload.presence !== "expired");
   for (const caller of fleet) {
-    for (const route of model.routesOf(caller)) add(route, [caller.workload.id]);
+    for (const route of model.routesOf(caller)) add(route, [caller.workload]);
   }
   for (const [routes, pods] of Map.groupBy(fleet, (caller) => model.followedOf(caller))) {
-    const ids = pods.map(({ workload }) => workload.id);
-    for (const route of routes.values()) add(route, ids);
+    const specs = pods.map(({ workload }) => workload);
+    for (const route of routes.values()) add(route, specs);
   }
   return found;
 }

@@ -17,7 +17,7 @@ import { createStamps, type QueryHandlers, type Sources } from "./sources.ts";
 /** The queries of the Explain and Rules screens. */
 export function explainHandlers(sources: Sources): QueryHandlers<keyof ExplainQueries> {
   const { fleetView, live, operator } = sources;
-  const { ofRules, unlessLost } = createStamps(sources);
+  const { ofRules, ofHosts, unlessLost } = createStamps(sources);
   const ofCommits = () => `${live.configuration.stamp} ${fleetView.isRuled}`;
   return {
     connection: {
@@ -28,7 +28,7 @@ export function explainHandlers(sources: Sources): QueryHandlers<keyof ExplainQu
       stamp: (ask) => questionStamp(fleetView, ask),
       answer: (ask) => draftAnswer(fleetView, ask),
     },
-    route: { stamp: ofRules, answer: (ask) => routeAnswer(fleetView, ask) },
+    route: { stamp: ofHosts, answer: (ask) => routeAnswer(fleetView, ask) },
     names: { stamp: ofRules, answer: (ask) => namesAnswer(fleetView, ask) },
     rulesets: {
       stamp: () => fleetView.stamp,

@@ -1,12 +1,13 @@
 import { csvLine, escapeControls } from "@ringwall/basics";
+import type { MatrixLine } from "@ringwall/client";
 import type { Out } from "../../../output/out.ts";
-import type { Caveat, Line, MatrixReport } from "./report.ts";
+import type { Caveat, MatrixReport } from "./report.ts";
 
 /** Formats a matrix for a terminal. */
 export function matrixTable(out: Out, { lines, summary, caveats }: MatrixReport): string[] {
   const { paint } = out;
   return [
-    ...out.table<Line>(
+    ...out.table<MatrixLine>(
       [
         { title: "FROM", cell: ({ caller }) => paint.bold(caller) },
         { title: "TO", cell: ({ called }) => paint.bold(called) },
@@ -27,7 +28,7 @@ export function matrixTable(out: Out, { lines, summary, caveats }: MatrixReport)
 export function matrixCsv({ lines, caveats }: MatrixReport, notes: readonly string[]): string {
   const byCaller = Map.groupBy(caveats, ({ caller }) => caller);
   const byCalled = Map.groupBy(caveats, ({ called }) => called);
-  const noteOf = ({ caller, called }: Line) => {
+  const noteOf = ({ caller, called }: MatrixLine) => {
     const own = new Set([...(byCaller.get(caller) ?? []), ...(byCalled.get(called) ?? [])]);
     return Array.from(own, ({ text }) => text).join("; ");
   };

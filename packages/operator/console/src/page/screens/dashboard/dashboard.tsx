@@ -1,8 +1,9 @@
 import { useEffect, useState } from "preact/hooks";
 import { useQuery } from "../../client.ts";
 import { Command } from "../../components/command.tsx";
-import { FlowProblem } from "../../components/flow-notes.tsx";
+import { FlowProblem, flowOutageText } from "../../components/flow-notes.tsx";
 import { Loading } from "../../components/problem.tsx";
+import { ExactTime } from "../../components/time.tsx";
 import { viewState } from "../../view-state.ts";
 import { ProgressPanel, ReadinessPanel } from "./enforcement.tsx";
 import { Panel } from "./panel.tsx";
@@ -22,7 +23,7 @@ export function Dashboard({ workloads }: { readonly workloads: number }) {
   const { answer: progress } = useQuery("progress", { by });
   const { answer: summary, problem } = useQuery("summary", { by, round });
   if (progress === undefined) return null;
-  if (problem !== undefined || summary === undefined) {
+  if (summary === undefined || (problem !== undefined && problem.kind !== "unavailable")) {
     return (
       <>
         <ProgressPanel answer={progress} />
@@ -31,13 +32,21 @@ export function Dashboard({ workloads }: { readonly workloads: number }) {
     );
   }
   return (
-    <div class="tiles">
-      <ProgressPanel answer={progress} />
-      <DeniedChart answer={summary} />
-      <ReadinessPanel answer={summary} />
-      <TopDeniedPanel answer={summary} />
-      <UnusedRulesPanel answer={summary} />
-    </div>
+    <>
+      {problem === undefined ? null : (
+        <p class="note warn old-panels">
+          {flowOutageText()} The panels below are from <ExactTime unixMs={summary.computedUnixMs} />
+          .
+        </p>
+      )}
+      <div class="tiles">
+        <ProgressPanel answer={progress} />
+        <DeniedChart answer={summary} />
+        <ReadinessPanel answer={summary} />
+        <TopDeniedPanel answer={summary} />
+        <UnusedRulesPanel answer={summary} />
+      </div>
+    </>
   );
 }
 

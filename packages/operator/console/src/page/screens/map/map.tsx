@@ -56,8 +56,10 @@ export function MapScreen() {
   );
 }
 
-function flowsCommand({ by, called }: MatrixParams): string {
-  const selector = called === "" ? "" : ` ${shellQuote(called)}`;
+function flowsCommand({ by, callers, called }: MatrixParams): string {
+  const selector = called === "" ? "" : ` ${shellQuote(called.replace(/^-/, " -"))}`;
+  // The CLI groups flows only without a filter for the other end.
+  if (callers !== "") return `flows${selector} --peer ${shellQuote(callers)}`;
   return `flows${selector}${by === "" || by === "id" ? "" : ` --group-by ${shellQuote(by)}`}`;
 }
 
@@ -167,6 +169,12 @@ function Notes(props: { readonly seen: QueryState<FlowsAnswer> }) {
           , so nothing is marked as unused.
         </p>
       )}
+      {answer?.departed ? (
+        <p class="caption departed">
+          Not drawn: {formatCount(answer.departed, "denied connection")} of workloads that are gone.{" "}
+          <ViewLink to={{ view: "flows", verdict: "denied" }}>See their flows</ViewLink>
+        </p>
+      ) : null}
       {answer === undefined || answer.strangers === 0 ? null : (
         <p class="caption">
           Not drawn: {formatCount(answer.strangers, "source")} outside the fleet that no rule names.{" "}

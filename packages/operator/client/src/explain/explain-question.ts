@@ -130,9 +130,12 @@ export function explainQuestion(known: KnownFleet, text: QuestionText): Explanat
       ...(hidden
         ? [`${hidden} means the pod; for the service, write ${SERVICE_PREFIX}${hidden}`]
         : []),
+      ...(connections.some((each) => each.lacksCommonVersion)
+        ? ["the ends have different IP versions, so no rule would let them connect"]
+        : []),
       ...listed.notes,
     ],
     ...(isEveryPort && { open: openPorts(groups, classes) }),
-    connections: hasRange ? [] : connections,
+    connections: hasRange ? [] : connections.filter((each) => !each.lacksCommonVersion),
   };
 }

@@ -3,7 +3,6 @@ import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { PROBLEMS } from "@ringwall/problems";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { EXIT_CODES } from "../../../packages/operator/cli/src/errors.ts";
 import { NO_BROWSER } from "../../support/browser/browser.ts";
 import { type OpenShop, openShop } from "./open-shop.ts";
 import { SCREENS } from "./screens.ts";
@@ -85,8 +84,8 @@ describe.skipIf(NO_BROWSER !== "")(
         const args = argumentsOf(command);
         const isWriting = WRITING.includes(args[0] ?? "") && !args.includes("--list");
         const { code, stderr } = await dev.run(...args, ...(isWriting ? ["--dry-run"] : []));
-        // A guard may refuse a change.
-        if (code !== 0 && !(isWriting && code === EXIT_CODES.refused))
+        // The dry run for a group that is not safe to enforce lists the flows that it would cut.
+        if (code !== 0 && !(isWriting && stderr.includes("[flow-denied]")))
           failures.push(`${args.join(" ")}: ${code} ${stderr}`);
       }
       expect(failures).toEqual([]);

@@ -9,6 +9,7 @@ import {
 import type { Page } from "playwright-core";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { NO_BROWSER } from "../../support/browser/browser.ts";
+import { ROOT } from "../../support/plane/paths.ts";
 import { type OpenShop, openShop } from "./open-shop.ts";
 import { openScreen } from "./screens.ts";
 
@@ -133,11 +134,17 @@ describe.skipIf(NO_BROWSER !== "")("Explain and Rules", () => {
     await page.getByRole("link", { name: "card-data/only-production" }).click();
     expect(await textOf(".asked-rule .yaml")).toBe(decidingRules[0]?.text);
     expect(await textOf(".ruleset-source .yaml")).toContain("# A guardrail");
-    expect(await textOf(".ruleset-source .owner")).toContain("owner: repo shop");
     expect(await page.locator(".ruleset-members a").allTextContents()).toEqual([
       "payments-1",
       "payments-2",
     ]);
+  });
+
+  it("names a ruleset's owner", async () => {
+    await open({ view: "rules", id: "card-data" });
+    expect(await textOf(".ruleset-source .owner")).toContain("owner: nobody");
+    await shop.dev.read("apply", join(ROOT, "examples/shop"));
+    await expect.poll(() => textOf(".ruleset-source .owner")).toContain("owner: repo shop");
   });
 
   it("lists the rulesets of the CLI, and finds them by a workload's address", async () => {

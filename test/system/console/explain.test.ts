@@ -143,7 +143,7 @@ describe.skipIf(NO_BROWSER !== "")("Explain and Rules", () => {
   it("names a ruleset's owner", async () => {
     await open({ view: "rules", id: "card-data" });
     expect(await textOf(".ruleset-source .owner")).toContain("owner: nobody");
-    await shop.dev.read("apply", join(ROOT, "examples/shop"));
+    await shop.dev.read("apply", "--repo", join(ROOT, "examples/shop"), "--env", "prod");
     await expect.poll(() => textOf(".ruleset-source .owner")).toContain("owner: repo shop");
   });
 

@@ -18,7 +18,7 @@ export function metricsPage(): string {
     "`/metrics` of its `--http-port`, and sends them over OTLP where that is set up. Times are in",
     "seconds, sizes in bytes, as the names say. A label has the listed values and no others.",
     "",
-    "## Every service",
+    "## Every control-plane component",
     "",
     ...table(common, false),
     "",

@@ -3,7 +3,7 @@ import { alertName, PROBLEMS, type ProblemType } from "../../packages/model/prob
 
 const GENERATED = /(?<=<!-- generated from the catalogue of problems -->\n).*?(?=<!-- end -->)/s;
 
-/** Returns the runbook with a current index. Throws if it lacks the index's place, or a heading. */
+/** Returns the runbook with a current index. Throws if it lacks the index's place, or a section. */
 export function withProblemIndex(runbook: string): string {
   if (!GENERATED.test(runbook)) throw new Error("the runbook has lost its generated index");
   const lines = [
@@ -17,8 +17,9 @@ export function withProblemIndex(runbook: string): string {
 function row(type: ProblemType, runbook: string): string {
   const { title, topic, shownBy, severity, alert } = type;
   const heading = type.runbook ?? (alert && alertName(alert));
-  if (heading !== undefined && !runbook.includes(`\n## ${heading}\n`))
-    throw new Error(`the runbook has no heading ${heading}`);
+  const marks = [`\n## ${heading}\n`, `<a id="${heading?.toLowerCase()}">`];
+  if (heading !== undefined && !marks.some((mark) => runbook.includes(mark)))
+    throw new Error(`the runbook has no section for ${heading}`);
   const cells = [
     heading === undefined ? title : `[${title}](#${heading.toLowerCase().replaceAll(" ", "-")})`,
     shownBy === undefined ? `\`${topic}\`` : `${shownBy} only`,

@@ -4,10 +4,10 @@ import { describe, expect, it } from "vitest";
 import { PAGES, readPage } from "../../support/docs/pages.ts";
 import { ROOT } from "../../support/plane/paths.ts";
 
-/** Returns the anchors generated from a page's headings. */
+/** Returns the anchors of a page's headings, and those that it sets by hand. */
 function anchors(text: string): Set<string> {
   return new Set(
-    [...text.matchAll(/^#{1,6} (.+)$/gm)].map(([, title = ""]) =>
+    [...text.matchAll(/(?<=^#{1,6} ).+$|(?<=<a id=")[^"]+/gm)].map(([title]) =>
       title
         .toLowerCase()
         .replaceAll(/[^\p{L}\p{N} _-]/gu, "")

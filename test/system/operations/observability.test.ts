@@ -69,10 +69,10 @@ const BUILT_IN_ALERTS = [...ALERT_EVENTS, "test"].map(
 );
 const ADVICE = /^\w.+\n\n\*\*Fix:\*\* \S/s;
 
-/** Returns the runbook's text for an alert. Consecutive headings share the text below them. */
+/** Returns the runbook's text for an alert, which follows the line with its section's anchors. */
 function findAdvice(alert: string): string | undefined {
-  const [, rest = ""] = read("docs/runbook.md").split(`## ${alert}\n`);
-  return rest.replace(/^(?:## \w+\n)+/, "").split("\n## ")[0];
+  const [, rest = ""] = read("docs/runbook.md").split(`<a id="${alert.toLowerCase()}">`);
+  return rest.replace(/^.*\n\n/, "").split("\n## ")[0];
 }
 
 describe("the alert rules", () => {
@@ -97,8 +97,8 @@ describe("the alert rules", () => {
     expect(exprOf("RingwallCertificateExpiring")).toContain("ringwall_expiry_timestamp_seconds");
   });
 
-  it("match the runbook's sections one to one", { tags: "core" }, () => {
-    const parts = [...read("docs/runbook.md").matchAll(/^## (?!Index$)(\w+)$/gm)].map(
+  it("match the runbook's anchors one to one", { tags: "core" }, () => {
+    const parts = [...read("docs/runbook.md").matchAll(/<a id="\w+">(\w+)<\/a>/g)].map(
       ([, name]) => name,
     );
     const alerts = new Set([...rules.map(({ alert }) => alert), ...BUILT_IN_ALERTS]);

@@ -20,7 +20,7 @@ export interface ProblemType {
   readonly alert?: AlertEvent;
   /** Stands for all findings in an alert that has a single subject. */
   readonly summarize?: (findings: number) => string;
-  /** Its heading in the runbook, if that is not its alert's. */
+  /** Its heading or alert name in the runbook, if that is not its own alert's. */
   readonly runbook?: string;
   /** Set if a hold of the control plane causes it. */
   readonly followsHold?: true;

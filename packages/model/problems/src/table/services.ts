@@ -93,7 +93,7 @@ export const SERVICE_PROBLEMS = {
         return text ? { subject: `${service} ${instance}`, text, component: service } : [];
       }),
     remedy: "finish the upgrade; the CLI writes nothing until then",
-    runbook: "A service or an agent is not supported",
+    runbook: "A release is not supported",
   },
   "flows-unresponsive": {
     title: "Flows not recorded",

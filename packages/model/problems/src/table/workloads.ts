@@ -194,7 +194,7 @@ export const WORKLOAD_PROBLEMS = {
         text: `agent ${release} is no longer supported`,
       })),
     remedy: "upgrade the agent; it keeps its rules until then",
-    runbook: "A service or an agent is not supported",
+    runbook: "A release is not supported",
   },
   kept: {
     title: "Mode mismatch",

@@ -35,7 +35,8 @@ it.skipIf(lacksProgram("jq"))(
     await writeFile(join(plane.directory, "hosts.csv"), csv);
 
     // A shared token, for a host whose labels come from a printed document.
-    const documents = await plane.must(["import", "ansible", "-"], "[web]\nweb-2\n");
+    const listing = JSON.stringify({ _meta: {}, web: { hosts: ["web-2"] } });
+    const documents = await plane.must(["import", "ansible", "-"], listing);
     await plane.must(["apply", "-f", "-"], documents);
     const token = await plane.must(["token", "create", "--ids", "web-*", "--uses", "500"]);
     runAgent("web-2", "web-2", { RINGWALL_JOIN: token.trim() });

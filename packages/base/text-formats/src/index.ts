@@ -1,4 +1,4 @@
-export { describeOddCharacter } from "./characters.ts";
+export { describeOddCharacter, findStraySpace, nameOddCharacters } from "./characters.ts";
 export { type Decoded, decodeText, toUtf8 } from "./decode-text.ts";
 export { type Address, hostPort } from "./host-port.ts";
 export { DEPTH_MESSAGE, YAML_LIMITS } from "./limits.ts";

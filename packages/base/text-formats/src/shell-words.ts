@@ -1,8 +1,6 @@
 /** A line split into words. */
 export interface ShellWords {
   readonly words: readonly string[];
-  /** True if the line ends inside quotes. */
-  readonly isQuoteOpen: boolean;
   /** True if the line ends inside its last word, rather than in white space or a comment. */
   readonly endsInWord: boolean;
 }
@@ -35,7 +33,7 @@ export function splitShellWords(line: string): ShellWords {
     }
   }
   if (word !== undefined) words.push(word);
-  return { words, isQuoteOpen: quote !== "", endsInWord: word !== undefined };
+  return { words, endsInWord: word !== undefined };
 }
 
 /** Quotes a text, if necessary, so that a POSIX shell reads it as one word. */

@@ -1,5 +1,4 @@
-export { type AnsibleChoices, readAnsibleHosts } from "./ansible/ansible-hosts.ts";
-export type { InventoryFiles } from "./ansible/variable-files.ts";
+export { type AnsibleChoices, readAnsibleHosts } from "./ansible.ts";
 export { convertLabels } from "./convert-labels.ts";
 export { type CsvColumns, labelKeyOf, readCsvHosts } from "./csv.ts";
 export {

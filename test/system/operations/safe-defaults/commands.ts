@@ -146,7 +146,7 @@ export const WRITERS: Readonly<Record<string, Writer>> = {
   "import ansible": {
     command: "import ansible",
     prepare: (pair) =>
-      `${write(pair, "hosts.ini", `${pair.web} role=other\n`)} --vars role --apply --replace`,
+      `${write(pair, "hosts.json", `{"_meta":{"hostvars":{"${pair.web}":{"role":"other"}}}}`)} --vars role --apply --replace`,
     exempt: NO_COMMIT,
   },
   "import kubernetes": {

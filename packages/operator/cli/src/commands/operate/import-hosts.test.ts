@@ -1,6 +1,7 @@
 import { mkdir, mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
+import { Readable } from "node:stream";
 import { readDocument } from "@ringwall/policy";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { runCli } from "../../testing/index.ts";
@@ -101,80 +102,51 @@ describe("ringwall import csv", () => {
   });
 });
 
-// test/system/operations/ansible-inventory.test.ts compares the semantics with Ansible itself.
+// test/system/operations/ansible-inventory.test.ts runs Ansible itself.
 describe("ringwall import ansible", () => {
-  it.each([
-    ["hosts", "[web]\nweb-1 ansible_host=10.0.0.1 v=1.10 secret=x\n[prod:children]\nweb\n"],
-    ["hosts", "prod:\n children:\n  web:\n   hosts:\n    web-1: {ansible_host: 10.0.0.1, v: 1.10}"],
-    [
-      "hosts.yml",
-      "prod:\n\tchildren: web\nweb:\n\thosts:\n\t\tweb-1: {ansible_host: 10.0.0.1, v: 1.10}",
-    ],
-    [
-      "list.json",
-      '{"_meta":{"hostvars":{"web-1":{"ansible_host":"10.0.0.1","v":1.10}}},"prod":{"children":["web"]},"web":{"hosts":["web-1"]}}',
-    ],
-  ])("labels hosts with their groups and chosen variables from %s: %j", async (name, text) => {
-    const labels = { "group/prod": "true", "group/web": "true", version: "1.10" };
-    expect(await hostsOf("ansible", { [name]: text }, "--vars", "version=v")).toEqual([
-      { id: "web-1", name: "web-1", addresses: ["10.0.0.1"], labels },
+  const listing = (variables: string, groups = '"web":{"hosts":["a"]}') => ({
+    "list.json": `{"_meta":{"hostvars":{"a":{${variables}}}},${groups}}`,
+  });
+
+  it("labels hosts with their groups and chosen variables", async () => {
+    const files = listing(
+      '"ansible_host":"10.0.0.1","_tier":12345678901234567890,"v":{"__ansible_unsafe":"1.10"},"hash": Infinity,\n"secret":"x"',
+      '"prod":{"children":["Büro"]},"Büro":{"hosts":["a","b"],"children":["prod"]}',
+    );
+    const groups = { "group/prod": "true", "group/buro": "true" };
+    const labels = { ...groups, version: "1.10", tier: "12345678901234567890" };
+    expect(await hostsOf("ansible", files, "--vars", "version=v,_tier")).toEqual([
+      { id: "a", name: "a", addresses: ["10.0.0.1"], labels },
+      { id: "b", name: "b", addresses: [], labels: groups },
     ]);
   });
 
   it("keeps only the chosen groups, and drops addresses on request", async () => {
-    const files = { hosts: "[a]\n10.0.0.1\n[b]\n10.0.0.1\n" };
-    expect(await hostsOf("ansible", files, "--groups", "b", "--no-addresses")).toEqual([
-      { id: "10-0-0-1", name: "10.0.0.1", addresses: [], labels: { "group/b": "true" } },
+    const files = listing('"ansible_host":"10.0.0.1"', '"x":{"hosts":["a"]},"y":{"hosts":["a"]}');
+    expect(await hostsOf("ansible", files, "--groups", "y", "--no-addresses")).toEqual([
+      { id: "a", name: "a", addresses: [], labels: { "group/y": "true" } },
     ]);
   });
 
-  it("warns about an encrypted variables file and a repeated key", async () => {
-    const files = {
-      "hosts.yml": "web: {hosts: {a: }}\nweb: {hosts: {b: }}\n",
-      "group_vars/all/vault.yml": "$ANSIBLE_VAULT;1.1;AES256\n00\n",
-    };
-    const { stderr } = await importFiles("ansible", files);
-    expect(stderr).toContain("vault.yml: warning[vault]");
-    expect(stderr).toContain("hosts.yml:2: warning[duplicate] web");
-  });
-
   it("warns if a host's address is a template", async () => {
-    const { code, stderr } = await importFiles("ansible", { hosts: "a ansible_host='{{ ip }}'" });
+    const { code, stderr } = await importFiles("ansible", listing('"ansible_host":"{{ ip }}"'));
     expect(code).toBe(0);
-    expect(stderr).toContain("hosts:1: warning[address] a: no address: ansible_host is a template");
-  });
-
-  it("reads aliases that repeat groups exponentially often", async () => {
-    const levels = Array.from(
-      { length: 40 },
-      (_, i) => `g${i + 1}: &g${i + 1} {children: {a${i}: *g${i}, b${i}: *g${i}}}`,
-    );
-    const text = ["g0: &g0 {hosts: {a: }}", ...levels].join("\n");
-    expect(await hostsOf("ansible", { hosts: text }, "--groups", "g40")).toHaveLength(1);
+    expect(stderr).toContain("warning[address] a: no address: ansible_host is a template");
   });
 
   it.each([
-    ["[web]\na role='{{ x }}'", "hosts:2: error[variable] a: role is a template"],
-    ["web:\n hosts:\n  a: {role: [x]}", "hosts:3: error[variable] a: role is a list"],
-    ["web:\n hosts:\n  a: {role: x}\n b:", 'hosts:4: error[group] web: "b" is not one of'],
-    ["a role=x ansible_host=10.0.0.300", '"10.0.0.300" is not an IP address'],
-    ["a role=x ansible_host=2001:db8::g", '"2001:db8::g" is not an IP address'],
-    ["a role=\"['x', 'y']\"", "role is a list"],
-    ["web:\n hosts:\n  a:\n   role: {{ x }}", "role is a template"],
-    ["[db_]\na role=x\n[db]\nb", "would both become group/db"],
-    ["a rol=x", "no host has the variable role"],
-    ["a hunter2", "hosts:1: expected a variable"],
-    ["a password='hunter2", "hosts:1: a quote is not closed"],
-    ["[web:children]\ndb", "hosts:2: group db has no section"],
-    ["[a]\nx\n[a:children]\nb\n[b:children]\na", "contains itself"],
-    ["a[1:999]-[1:999]", "more than 100000 hosts"],
-    ["a[5:1]", "ends before it begins"],
-    ["plugin: aws_ec2", "inventory plugin"],
-    ["#!/bin/sh\necho", "is a script"],
-  ])("refuses %j: %s", async (text, message) => {
+    ['"role":"{{ x }}"', "error[variable] a: role is a template"],
+    ['"role":["x"]', "role is a list"],
+    ['"role":1.1', "reads 1.10 as 1.1; quote it"],
+    ['"role":{"__ansible_vault":"hunter2"}', "role is encrypted"],
+    ['"role":"x","ansible_host":"10.0.0.300"', '"10.0.0.300" is not an IP address'],
+    ['"role":"x","ansible_host":"2001:db8::g"', '"2001:db8::g" is not an IP address'],
+    ['"rol":"x"', "no host has the variable role"],
+    ['"password":hunter2', "not valid JSON"],
+  ])("refuses %s: %s", async (variables, message) => {
     const { code, stdout, stderr } = await importFiles(
       "ansible",
-      { hosts: text },
+      listing(variables),
       "--vars",
       "role",
     );
@@ -182,14 +154,27 @@ describe("ringwall import ansible", () => {
     expect(stderr).not.toContain("hunter2");
     expect({ failed: code > 1, stdout }).toEqual({ failed: true, stdout: "" });
   });
+
+  it.each([
+    ["a\nb env=prod\u00a0role=web", 2],
+    ["all:\n  hosts:\n\u00a0 \u00a0 a:", 3],
+  ])("names the no-break space that Ansible would misread in %j", async (hosts, line) => {
+    const { stderr } = await importFiles("ansible", { hosts });
+    expect(stderr).toContain(`hosts:${line}: replace a no-break space (U+00A0)`);
+  });
+
+  it("says that Ansible is missing", async () => {
+    const stdin = Readable.from(["[web]\na\n"]);
+    const environment = { PATH: import.meta.dirname };
+    const { code, stderr } = await runCli(["import", "ansible", "-"], { stdin, environment });
+    expect(code).toBe(2);
+    expect(stderr).toMatch(/needs the program ansible-inventory.*install ansible-core/s);
+  });
 });
 
 /** Each builds an inventory whose hosts h0, h1 and so on have the given roles. */
 const WRITERS: Readonly<Record<string, (roles: readonly string[]) => string>> = {
   "h.csv": (roles) => `host,role\n${roles.map((role, n) => `h${n},"${role}"\n`).join("")}`,
-  "h.ini": (roles) => roles.map((role, n) => `h${n} role="${role}"\n`).join(""),
-  "h.yml": (roles) =>
-    `all:\n hosts:\n${roles.map((role, n) => `  h${n}: {role: "${role}"}\n`).join("")}`,
   "h.json": (roles) =>
     `{"_meta":{"hostvars":{${roles.map((role, n) => `"h${n}":{"role":"${role}"}`)}}}}`,
 };
@@ -277,41 +262,4 @@ describe("exported columns", () => {
       expect(hosts).toMatchObject([{ addresses: ["10.0.0.1"] }]);
     },
   );
-});
-
-describe("Ansible's lenient syntax", () => {
-  it.each([
-    "ports: [\n\"80\",# it's [open\n{a: it's}\n]",
-    'motd: "one\nrole: wrong"',
-    "users:\n- name: &n !unsafe 'it''s\nme'#c",
-    'script: |#c\n  say: "open\n  [\nnext:\n  {\na: b}',
-    'plain: one\n  "two\nnext: [a]#c',
-    "codes: {null: a, ~: b}",
-    "signs: [-, +]",
-    "port: {{ base }}",
-  ])("the variables around %j are read", async (unused) => {
-    const text = `---\nrole: "db"#c\n${unused}\nansible_host: 10.0.0.1\n`;
-    const inline = `all:\n hosts:\n  a:${text.slice(3).replaceAll("\n", "\r\n   ")}`;
-    for (const files of [{ hosts: "a", "group_vars/all.yml": text }, { "hosts.yml": inline }]) {
-      expect(await hostsOf("ansible", files, "--vars", "role")).toMatchObject([
-        { addresses: ["10.0.0.1"], labels: { role: "db" } },
-      ]);
-    }
-  });
-
-  it("an invalid variables file stops only an import that may need it", async () => {
-    const files = { hosts: "a env=lab", "host_vars/a.yml": "env: prod\nx: a: b\n" };
-    const skipped = { code: 0, stderr: expect.stringContaining("a.yml: warning[yaml] skipped") };
-    expect(await importFiles("ansible", files)).toMatchObject(skipped);
-    const refused = { code: 3, stderr: expect.stringContaining("a.yml:2: invalid YAML") };
-    expect(await importFiles("ansible", files, "--vars", "env")).toMatchObject(refused);
-  });
-
-  it("names of groups and variables become valid keys", async () => {
-    const files = { hosts: `[Büro]\na _tier=1\n[Склад]\na\n[${"x".repeat(64)}]\na` };
-    const [{ labels }] = await hostsOf("ansible", files, "--vars", "_tier");
-    expect(Object.keys(labels).sort()).toEqual(
-      ["group/buro", "group/fd207fae", `group/${"x".repeat(48)}-7ce10097`, "tier"].sort(),
-    );
-  });
 });

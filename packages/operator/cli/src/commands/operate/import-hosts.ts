@@ -23,8 +23,10 @@ import {
   writtenLines,
 } from "../../declared/add-documents.ts";
 import { hostDocuments, hostDocumentText } from "../../import/host-documents.ts";
-import { LOCAL_FILES, readInventoryInput, readInventoryText } from "../../import/read-text.ts";
+import { listInventory } from "../../import/list-inventory.ts";
+import { readInventory } from "../../import/read-inventory.ts";
 import { registerHosts } from "../../import/register-hosts.ts";
+import { decodeInput } from "../../input/read-input.ts";
 import { verbatim } from "../../output/out.ts";
 import { type CommandContext, type Session, withSession } from "../../session.ts";
 import { showWarnings } from "../shared/commit-result.ts";
@@ -40,7 +42,7 @@ interface HostOptions extends OutputRepoOptions, RegistryOptions {
 }
 
 interface Importer {
-  readonly read: (file: string, text: string) => HostEntries | Promise<HostEntries>;
+  readonly read: (file: string) => Promise<HostEntries>;
   /** Advice for invalid labels. */
   readonly labelHint: string;
   /** Advice for hosts that share a name. */
@@ -71,7 +73,8 @@ export function importCsvCommand(context: CommandContext): Command {
   return addHostOptions(command).action((path: string, options: HostOptions & CsvColumns) =>
     withSession(context, command, (session) =>
       importHosts(session, path, options, {
-        read: (file, text) => readCsvHosts(file, text, options),
+        read: async (file) =>
+          readCsvHosts(file, decodeInput(file, await readInventory(context, path)), options),
         labelHint: "choose the label columns with --labels",
         duplicateHint: "choose unique names with --name-column",
       }),
@@ -84,11 +87,11 @@ export function importAnsibleCommand(context: CommandContext): Command {
   const command = new Command("ansible")
     .summary("import hosts from an Ansible inventory")
     .description(
-      "Reads an INI or YAML inventory with the group_vars and host_vars beside it, or the " +
-        "output of `ansible-inventory --list`. Each group of a host becomes the label " +
+      "Reads an inventory with `ansible-inventory --list`, which runs inventory scripts and " +
+        "plugins, or reads that command's output. Each group of a host becomes the label " +
         `group/NAME=true. ${RESULT_HELP}`,
     )
-    .argument("<file>", "inventory file, - for stdin")
+    .argument("<file>", "inventory file or folder, - for stdin")
     .option(
       "--vars <variables>",
       "variables that become labels, as NAME or KEY=NAME, separated by commas",
@@ -98,7 +101,11 @@ export function importAnsibleCommand(context: CommandContext): Command {
   return addHostOptions(command).action((path: string, options: HostOptions & AnsibleChoices) =>
     withSession(context, command, (session) =>
       importHosts(session, path, options, {
-        read: (file, text) => readAnsibleHosts(file, text, options, LOCAL_FILES),
+        read: async (file) => {
+          const listing = await listInventory(context, path, file);
+          const { entries, findings } = readAnsibleHosts(file, listing.text, options);
+          return { entries, findings: [...listing.findings, ...findings] };
+        },
         labelHint: "choose the labels with --groups and --vars",
       }),
     ),
@@ -155,8 +162,7 @@ async function importHosts(
     throw new OperatorError("usage", "--override requires --apply");
   const repo = await readOutputRepo(session, options);
   const file = path === "-" ? "stdin" : path;
-  const text = await (path === "-" ? readInventoryInput(session.context) : readInventoryText(path));
-  const input = convertLabels(await importer.read(file, text));
+  const input = convertLabels(await importer.read(file));
   const entries = input.entries.map((entry) =>
     options.addresses ? entry : { ...entry, addresses: [] },
   );

@@ -27,11 +27,11 @@ const INVENTORY = `kind: Inventory\r
 name: &id db-1\r
 workload: *id\r
 labels:\r
-\t<<: {version: 1.10, rack: 010}\r
-\t# Keep this comment.\r
-\t2: &yes true\r
-\tpci: *yes\r
-\tbackup:\u00a0no\r
+  <<: {version: 1.10, rack: 010}\r
+  # Keep this comment.\r
+  2: &yes true\r
+  pci: *yes\r
+  backup: no\r
 `;
 const RULESET = "gateways/acme/resources/policy/ruleset/db/ruleset";
 const PEERS = "peers:\n      - cidr: 10.9.0.7/32";
@@ -58,9 +58,12 @@ const SPELLINGS: readonly (readonly [string, string | Uint8Array, string?])[] = 
   ["a byte order mark before a comment", `\ufeff# DB\n---\n${CLEAN}`, ".YAML"],
   ["a directive", `%YAML 1.2\n---\n${CLEAN}...\n`],
   ["UTF-16", utf16(CLEAN.replaceAll("\n", "\r\n")), ".yml"],
-  ["tabs", tabs(CLEAN)],
-  ["no-break spaces", CLEAN.replaceAll(" ", "\u00a0")],
-  ["a no-break space after a name", CLEAN.replace("db", "db\u00a0")],
+];
+
+/** Whitespace that YAML does not allow, but that a repo pulled from 0.8.0 can hold. */
+const OLD_WHITESPACE: readonly (readonly [string, string, RegExp])[] = [
+  ["tabs", tabs(CLEAN), /:4: error.*tab \(U\+0009\)/],
+  ["no-break spaces", CLEAN.replaceAll(" ", "\u00a0"), /:1: error.*space \(U\+00A0\)/],
 ];
 
 const REFUSED: readonly (readonly [string, string | Uint8Array, RegExp])[] = [
@@ -73,7 +76,7 @@ const REFUSED: readonly (readonly [string, string | Uint8Array, RegExp])[] = [
   ["a dash that is no hyphen", ports("[80\u201390]"), /:12: error.*dash \(U\+2013\)/],
   ["a bare number as an entry", CLEAN.replace(UDP, "53"), /:16: error.*write tcp\/22/],
   ["Latin-1", Buffer.from(`${CLEAN}# café\n`, "latin1"), /:18: error\[encoding\] byte 0xE9/],
-  ["tabs mixed with spaces", CLEAN.replace("  rack", "\track"), /:5: error.*tabs \(U\+0009\)/],
+  ["tabs mixed with spaces", CLEAN.replace("  rack", "\track"), /:5: error.*tab \(U\+0009\)/],
   [
     "aliases that expand too far",
     CLEAN +
@@ -124,7 +127,7 @@ describe("files as people write them", { timeout: 120_000 }, () => {
   function repoOf(files: Files): Promise<string> {
     return write({
       "targets/prod.yml": utf16('schema_version: "1"\r\ngateway: acme\r\nenvironment: prod\r\n'),
-      "gateways/acme/manifest.yml": 'schema_version:\u00a0"1"\ntypes:\n\t- policy/ruleset\n',
+      "gateways/acme/manifest.yml": 'schema_version: "1"\ntypes:\n  - policy/ruleset\n',
       ...files,
     });
   }
@@ -153,6 +156,18 @@ describe("files as people write them", { timeout: 120_000 }, () => {
     expect(await must("apply", "-f", repo)).toContain("nothing changed");
     expect(await must("pull", ...at(repo), "--yes")).toContain("0 added, 0 changed, 0 removed");
     expect(await readFile(join(repo, RULESET + extension))).toEqual(Buffer.from(content));
+  });
+
+  it.each(OLD_WHITESPACE)("refuses %s in a file, but not in a repo", async (_, text, message) => {
+    const refused = await ringwall("apply", "-f", await write({ "db.yaml": text }));
+    expect(refused).toEqual({ code: 3, text: expect.stringMatching(message) });
+    await applyRepo(await repoOf({ [`${RULESET}.yaml`]: text }));
+    const pulled = await repoOf({});
+    await must("pull", ...at(pulled), "--yes");
+    expect(await readFile(join(pulled, `${RULESET}.yaml`), "utf8")).toBe(text);
+    await must("lint", "repo", pulled, "--env", "prod");
+    expect(await must("apply", "-f", pulled)).toContain("nothing changed");
+    expect(await liveState()).toEqual(clean);
   });
 
   it.each(REFUSED)("refuses %s and names the cause", async (_, content, message) => {

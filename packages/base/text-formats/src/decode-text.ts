@@ -3,57 +3,36 @@ import { type Failure, failure, type Success, success } from "@ringwall/basics";
 /** The result of decoding a file. A failure names the line, from 1. */
 export type Decoded<Value> = Success<Value> | (Failure & { readonly line: number });
 
-type Encoding = "utf-8" | "utf-16le" | "utf-16be" | "utf-32le" | "utf-32be";
-
 const LINE_FEED = 0x0a;
-const BOM = /^\ufeff/;
 
 /**
- * Decodes UTF-8, UTF-16 or UTF-32 and removes a byte order mark. Single-byte encodings cannot be
- * told apart, so they fail with the first invalid byte and its line.
+ * Decodes UTF-8, or UTF-16 after a byte order mark, and removes the mark. Single-byte encodings
+ * cannot be told apart, so they fail with the first invalid byte and its line.
  */
 export function decodeText(bytes: Uint8Array): Decoded<string> {
-  const encoding = detectEncoding(bytes);
-  const text = decode(bytes, encoding);
-  if (text !== undefined) return success(text.replace(BOM, ""));
-  if (encoding === "utf-8") return findInvalidByte(bytes);
-  const name = encoding.slice(0, 6).toUpperCase();
-  return { ...failure(`the file starts as ${name}, but is damaged; save it as UTF-8`), line: 1 };
+  const encoding = encodingOf(bytes);
+  const refuse = (cause: string) => ({ ...failure(`${cause}; save it as UTF-8`), line: 1 });
+  const [first, second, third, fourth] = bytes;
+  if (encoding === "utf-8" ? first === 0 || second === 0 : third === 0 && fourth === 0)
+    return refuse("the file looks like UTF-32, or UTF-16 without a byte order mark");
+  try {
+    return success(new TextDecoder(encoding, { fatal: true }).decode(bytes));
+  } catch {
+    if (encoding === "utf-8") return findInvalidByte(bytes);
+    return refuse("the file starts as UTF-16, but is damaged");
+  }
 }
 
 /** Converts a text file to UTF-8. Returns `bytes` itself if it is UTF-8 already. */
 export function toUtf8(bytes: Uint8Array): Decoded<Uint8Array> {
   const text = decodeText(bytes);
   if (!text.ok) return text;
-  return success(detectEncoding(bytes) === "utf-8" ? bytes : new TextEncoder().encode(text.value));
+  return success(encodingOf(bytes) === "utf-8" ? bytes : new TextEncoder().encode(text.value));
 }
 
-/** Uses the byte order mark, or else the zero bytes of an ASCII character (YAML 1.2.2, 5.2). */
-function detectEncoding([a, b, c, d]: Uint8Array): Encoding {
-  if (a === 0 && b === 0) return "utf-32be";
-  const isLittleEndian = (a === 0xff && b === 0xfe) || b === 0;
-  if (isLittleEndian) return c === 0 && d === 0 ? "utf-32le" : "utf-16le";
-  return (a === 0xfe && b === 0xff) || a === 0 ? "utf-16be" : "utf-8";
-}
-
-function decode(bytes: Uint8Array, encoding: Encoding): string | undefined {
-  try {
-    return encoding.startsWith("utf-32")
-      ? decodeUtf32(bytes, encoding === "utf-32le")
-      : new TextDecoder(encoding, { fatal: true, ignoreBOM: true }).decode(bytes);
-  } catch {
-    return undefined;
-  }
-}
-
-/** `TextDecoder` has no UTF-32. Throws RangeError for a truncated or invalid character. */
-function decodeUtf32(bytes: Uint8Array, isLittleEndian: boolean): string {
-  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
-  let text = "";
-  for (let at = 0; at < bytes.length; at += 4) {
-    text += String.fromCodePoint(view.getUint32(at, isLittleEndian));
-  }
-  return text;
+function encodingOf([first, second]: Uint8Array): string {
+  if (first === 0xff && second === 0xfe) return "utf-16le";
+  return first === 0xfe && second === 0xff ? "utf-16be" : "utf-8";
 }
 
 function findInvalidByte(bytes: Uint8Array): Decoded<never> {

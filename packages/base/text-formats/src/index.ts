@@ -9,7 +9,6 @@ export {
   type YamlDocument,
   type YamlProblem,
 } from "./parse-yaml.ts";
-export { readWithRepair, repairWhitespace } from "./repair-whitespace.ts";
 export { scalarText } from "./scalar-text.ts";
 export {
   type FieldProblem,

@@ -7,6 +7,7 @@ import {
   Parser,
   type YAMLError,
 } from "yaml";
+import { findStraySpace } from "./characters.ts";
 import { AliasExpander, ExpansionError } from "./expand-aliases.ts";
 import { DEPTH_MESSAGE, YAML_LIMITS } from "./limits.ts";
 import { scalarText } from "./scalar-text.ts";
@@ -51,8 +52,13 @@ export interface ParsedYaml {
 
 type Locate = (offset: number, message: string, code?: YamlProblem["code"]) => YamlProblem;
 
-/** Parses YAML or JSON within `YAML_LIMITS`, and expands aliases and merge keys. */
-export function parseYaml(text: string): ParsedYaml {
+/**
+ * Parses YAML or JSON within `YAML_LIMITS`, and expands aliases and merge keys. A stored text is not
+ * refused for a special space.
+ */
+export function parseYaml(source: string, { isStored = false } = {}): ParsedYaml {
+  // YAML allows CR as a line end, but the library does not.
+  const text = source.includes("\n") ? source : source.replaceAll("\r", "\n");
   const counter = new LineCounter();
   const locate: Locate = (offset, message, code = "syntax") => {
     const { line, col } = counter.linePos(offset);
@@ -64,6 +70,8 @@ export function parseYaml(text: string): ParsedYaml {
     const message = "unresolved merge conflict; resolve it";
     return { documents: [], counter, refusal: { line, column: 1, code: "syntax", message } };
   }
+  const stray = isStored ? undefined : findStraySpace(text);
+  if (stray) return { documents: [], counter, refusal: { ...stray, column: 1, code: "syntax" } };
   const tokens = parseShallow(text, counter.addNewLine);
   const tooDeepAt = Array.isArray(tokens)
     ? tokens.find((token) => depthOf(token) > YAML_LIMITS.depth)?.offset
@@ -108,11 +116,9 @@ function explain(errors: readonly YAMLError[], text: string, locate: Locate): Ya
     const stray = errors.find(({ pos: [at] }) => text.startsWith(start, at));
     if (stray !== undefined) return [locate(stray.pos[0], message)];
   }
-  const tabs = errors.filter(({ code }) => code === "TAB_AS_INDENT");
-  if (tabs.length > 0) {
-    const message = "the indentation mixes tabs (U+0009) and spaces; use only spaces";
-    return tabs.map(({ pos }) => locate(pos[0], message));
-  }
+  const tab = errors.find(({ code }) => code === "TAB_AS_INDENT");
+  if (tab !== undefined)
+    return [locate(tab.pos[0], "YAML allows no tab (U+0009) in an indentation; use spaces")];
   return errors.map(({ code, pos, message }) => {
     const isStar = code === "BAD_ALIAS" && message.startsWith("Alias cannot be an empty");
     return locate(pos[0], isStar ? 'a bare * starts an alias; write "*" in quotes' : message);

@@ -11,14 +11,23 @@ function utf32le(text: string): Buffer {
 }
 
 describe("decodeText", () => {
-  it.each(["", "\ufeff"])("reads every Unicode encoding that starts with %j", (mark) => {
-    const text = mark + TEXT;
-    const utf16 = () => Buffer.from(text, "utf16le");
-    const files = [utf16(), utf16().swap16(), utf32le(text), utf32le(text).swap32()];
-    for (const bytes of [Buffer.from(text), ...files])
+  it("honours a byte order mark", () => {
+    const utf16 = () => Buffer.from(`\ufeff${TEXT}`, "utf16le");
+    const files = [utf16(), utf16().swap16()];
+    for (const bytes of [Buffer.from(`\ufeff${TEXT}`), ...files])
       expect(decodeText(bytes)).toEqual(success(TEXT));
     for (const bytes of files)
       expect(toUtf8(bytes)).toEqual(success(new TextEncoder().encode(TEXT)));
+  });
+
+  it("refuses UTF-32, and UTF-16 without a mark", () => {
+    const utf32 = [TEXT, `\ufeff${TEXT}`].flatMap((text) => [
+      utf32le(text),
+      utf32le(text).swap32(),
+    ]);
+    const utf16 = () => Buffer.from(TEXT, "utf16le");
+    for (const bytes of [...utf32, utf16(), utf16().swap16()])
+      expect(decodeText(bytes)).toMatchObject({ reason: expect.stringContaining("looks like") });
   });
 
   it("keeps the bytes of UTF-8, including a byte order mark", () => {
@@ -55,17 +64,21 @@ describe("readYamlValues", () => {
     ]);
   });
 
-  it.each([
-    "a:\n\t- b: 1\n\t\tc:\n\t\t\td: 2\n",
-    "a:\n\t- b: 1\n\t  c:\n\t\td: 2\n",
-    "a:\n\t-\tb: 1\n\t\tc:\n\t\t\td: 2\n",
-    "# note\ra:\r  - b: 1\r    c:\r      d: 2\r",
-  ])("reads the tabs or line ends of %j", (text) => {
-    expect(readYamlValues(text).values).toEqual([{ a: [{ b: "1", c: { d: "2" } }] }]);
+  it("reads CR as a line end", () => {
+    expect(readYamlValues("# note\ra:\r  - b\r").values).toEqual([{ a: ["b"] }]);
+  });
+
+  it("keeps a no-break space inside a value", () => {
+    expect(readYamlValues("a: 5\u00a0GB").values).toEqual([{ a: "5\u00a0GB" }]);
   });
 
   it.each([
-    ["a:\n    b: 1\n\tc: 2\n", 3, "mixes tabs (U+0009) and spaces"],
+    ["a:\n    b: 1\n\tc: 2\n", 3, "no tab (U+0009)"],
+    ["a:\n\t- b: 1\n\t\tc: 2\n", 2, "no tab (U+0009)"],
+    ["a:\n\u00a0\u00a0b: 1\n", 2, "a no-break space (U+00A0)"],
+    ["a:\n  b:\u00a01\n", 2, "a no-break space (U+00A0)"],
+    ["a:\n  -\u2003b\n", 2, "a special space (U+2003)"],
+    ["a: 1\n\u200bb: 2\n", 2, "an invisible character (U+200B)"],
     ["a: &a [1]\n---\nb: *a", 3, "no anchor &a"],
     ["a: &a [*a]", 1, "inside its own anchor"],
     ["a: &a [1]\nb: {<<: *a}", 2, "takes a map"],

@@ -1,6 +1,6 @@
 import { isMap, isScalar, isSeq } from "yaml";
+import { nameOddCharacters } from "./characters.ts";
 import { parseYaml, type YamlProblem } from "./parse-yaml.ts";
-import { readWithRepair } from "./repair-whitespace.ts";
 import { scalarText } from "./scalar-text.ts";
 
 /** The keys below which scalars are strings as typed, or `"all"` for the whole document. */
@@ -30,12 +30,10 @@ export function toValue(node: unknown, textKeys: TextKeys = "all"): unknown {
 
 /** Reads YAML or JSON into plain values. By default, every scalar but null is a string as typed. */
 export function readYamlValues(text: string, textKeys: TextKeys = "all"): YamlValues {
-  return readWithRepair(text, (source): YamlValues => {
-    const { documents, refusal } = parseYaml(source);
-    const problems = refusal
-      ? [refusal]
-      : documents.flatMap((document) => [...document.problems, ...document.duplicateKeys]);
-    if (problems.length > 0) return { values: [], problems };
-    return { values: documents.map(({ tree }) => toValue(tree.contents, textKeys)), problems };
-  });
+  const { documents, refusal } = parseYaml(text);
+  const problems = refusal
+    ? [refusal]
+    : documents.flatMap((document) => [...document.problems, ...document.duplicateKeys]);
+  if (problems.length > 0) return { values: [], problems: nameOddCharacters(text, problems) };
+  return { values: documents.map(({ tree }) => toValue(tree.contents, textKeys)), problems };
 }

@@ -1,6 +1,6 @@
 import type { Result } from "@ringwall/basics";
 import { abbreviateList } from "@ringwall/basics";
-import { parseYaml, readWithRepair, scalarText, toValue } from "@ringwall/text-formats";
+import { nameOddCharacters, parseYaml, scalarText, toValue } from "@ringwall/text-formats";
 import { isMap, isScalar, type Pair, type ParsedNode } from "yaml";
 import { DeclaredError, type DeclaredErrorCode } from "../errors.ts";
 import type { Finding, FindingCode } from "../finding.ts";
@@ -28,7 +28,8 @@ export interface YamlFile {
  */
 export function readFields<Shape>(file: YamlFile, fields: Fields<Shape>): Partial<Shape> {
   const { path, text, code } = file;
-  const { read, problems } = readWithRepair(text, (source) => readMapping(source, fields));
+  const { read, problems: found } = readMapping(text, fields);
+  const problems = nameOddCharacters(text, found);
   const [first] = problems;
   if (first === undefined) return read;
   const place = first.line === undefined ? "" : `:${first.line}:${first.column}`;

@@ -1,5 +1,6 @@
-import { parseYaml, repairWhitespace, scalarText } from "@ringwall/text-formats";
+import { parseYaml, scalarText } from "@ringwall/text-formats";
 import { type Document, isScalar, visit } from "yaml";
+import { repairWhitespace } from "./old-whitespace.ts";
 import { readDocument } from "./read-document.ts";
 
 /**
@@ -11,7 +12,7 @@ export function editYaml(text: string, edit: (document: Document) => void): stri
   const repaired = repairWhitespace(text);
   const meaningOf = (source: string) => JSON.stringify(readDocument(source, "").document);
   const source = meaningOf(repaired) === meaningOf(text) ? repaired : text;
-  const [parsed] = parseYaml(source.replaceAll("\r\n", "\n")).documents;
+  const [parsed] = parseYaml(source.replaceAll("\r\n", "\n"), { isStored: true }).documents;
   if (parsed === undefined || parsed.problems.length > 0) {
     throw new Error("the stored document is not valid YAML; apply it again");
   }

@@ -1,6 +1,6 @@
 import {
+  nameOddCharacters,
   parseYaml,
-  readWithRepair,
   type YamlDocument,
   type YamlProblem,
 } from "@ringwall/text-formats";
@@ -8,6 +8,7 @@ import type { Finding, FindingRule } from "../finding.ts";
 import { LIMITS } from "../limits.ts";
 import { Cursor, type ParseState } from "./cursor.ts";
 import { type Document, isDocumentKind } from "./document.ts";
+import { repairWhitespace } from "./old-whitespace.ts";
 import { adviseOnKind } from "./right-forms.ts";
 import { readShape } from "./shapes.ts";
 
@@ -44,15 +45,15 @@ export interface DocumentsResult {
 /**
  * Strictly parses a file that must hold exactly one document. Unknown, missing or duplicate keys,
  * wrong types, unknown tags, and excessive size or depth are reported as findings with file, line
- * and path.
+ * and path. Unless `isNew`, the text may come from a stored tree, and its whitespace is repaired.
  */
-export function readDocument(text: string, file: string): DocumentResult {
+export function readDocument(text: string, file: string, { isNew = false } = {}): DocumentResult {
   const size = sizeOf(text);
   if (size > LIMITS.documentBytes) {
     const message = sizeMessage("document", size, LIMITS.documentBytes);
     return { findings: [{ file, line: 1, path: "", rule: "document-size", message }] };
   }
-  const { documents, findings } = readDocuments(text, file);
+  const { documents, findings } = readDocuments(text, file, { isNew });
   const located = documents[0];
   if (findings.length > 0) return { findings };
   if (located === undefined || documents.length > 1) {
@@ -64,7 +65,7 @@ export function readDocument(text: string, file: string): DocumentResult {
 }
 
 /** Reads a file that may hold several documents, separated by `---`; empty ones are skipped. */
-export function readDocuments(text: string, file: string): DocumentsResult {
+export function readDocuments(text: string, file: string, { isNew = false } = {}): DocumentsResult {
   if (sizeOf(text) > LIMITS.commitBytes) {
     const message = sizeMessage("file", sizeOf(text), LIMITS.commitBytes);
     return {
@@ -72,15 +73,15 @@ export function readDocuments(text: string, file: string): DocumentsResult {
       findings: [{ file, line: 1, path: "", rule: "document-size", message }],
     };
   }
-  const { documents, problems } = readWithRepair(text, (source) => readAll(source, file));
-  return { documents, findings: problems };
+  const read = readAll(text, file, !isNew);
+  // A text that is valid as it is never changes its meaning.
+  if (isNew || read.findings.length === 0) return read;
+  const repaired = repairWhitespace(text);
+  return repaired === text ? read : readAll(repaired, file, true);
 }
 
-function readAll(
-  text: string,
-  file: string,
-): { readonly documents: readonly LocatedDocument[]; readonly problems: readonly Finding[] } {
-  const { documents: parsed, counter, refusal } = parseYaml(text);
+function readAll(text: string, file: string, isStored: boolean): DocumentsResult {
+  const { documents: parsed, counter, refusal } = parseYaml(text, { isStored });
   const documents: LocatedDocument[] = [];
   const problems = refusal === undefined ? [] : [toFinding(refusal, file)];
   for (const each of parsed) {
@@ -96,7 +97,7 @@ function readAll(
     if (document !== undefined && reading.findings.length === 0)
       documents.push({ document, file, lines: reading.lines });
   }
-  return { documents, problems };
+  return { documents, findings: nameOddCharacters(text, problems) };
 }
 
 function toFinding({ line, code, message }: YamlProblem, file: string): Finding {

@@ -102,7 +102,9 @@ function readFileInto(input: InputFile, options: SourceOptions, collected: Colle
     if (place === undefined && options.manifests?.take(file, document) === true) continue;
     const tooCostly = documentCostFinding(document.text, file);
     const found: DocumentResult =
-      tooCostly === undefined ? readDocument(document.text, file) : { findings: [tooCostly] };
+      tooCostly === undefined
+        ? readDocument(document.text, file, { isNew: place === undefined })
+        : { findings: [tooCostly] };
     for (const { line, path, rule, message, warning } of found.findings) {
       const fileLine = line === undefined ? 0 : line + document.lineOffset;
       collected.findings.push({

@@ -4,8 +4,8 @@ import {
   type FieldProblem,
   type FieldType,
   isMapping,
+  nameOddCharacters,
   parseYaml,
-  readWithRepair,
   StrictFields,
   toValue,
   unknownKeyMessage,
@@ -58,12 +58,12 @@ type ReportFinding = (path: readonly string[], rule: string, message: string) =>
  * at once.
  */
 export function readEstateFile(text: string, file: string): EstateWorkload[] {
-  const { workloads, problems } = readWithRepair(text, (source) => readWorkloads(source, file));
+  const { workloads, problems } = readWorkloads(text, file);
   if (problems.length === 0) return workloads;
   throw new OperatorError(
     "invalid",
     `${file}: ${problems.length} ${problems.length === 1 ? "finding" : "findings"}`,
-    { findings: problems },
+    { findings: nameOddCharacters(text, problems) },
   );
 }
 

@@ -1,4 +1,5 @@
-import { describeOddCharacter } from "./characters.ts";
+// Documents are stored byte for byte, and releases up to 0.8.0 accepted whitespace that YAML does not
+// allow. Streams, backups and pulled repos can therefore hold it.
 
 const SPECIAL_SPACES = /[\u00a0\u2000-\u200b\u202f\u205f\u2060\u3000\ufeff]+/g;
 const ZERO_WIDTH = /[\u200b\u2060\ufeff]/g;
@@ -6,41 +7,6 @@ const WORD_CHARACTER = /[\p{L}\p{N}]/u;
 
 /** The indentation of a line with content, and the list dashes that follow it. */
 const INDENT = /^([ \t]*)((?:-[ \t]+)*)(?=[^\s#])/gm;
-
-/** An error that may have a line number. */
-interface LineProblem {
-  readonly line?: number;
-  readonly message: string;
-}
-
-/**
- * Reads YAML text with `read`. If that finds problems, reads it again after `repairWhitespace`.
- * A text that is valid as it is therefore never changes its meaning. Each remaining problem names
- * an invisible or look-alike character on its line.
- */
-export function readWithRepair<Result extends { readonly problems: readonly LineProblem[] }>(
-  text: string,
-  read: (text: string) => Result,
-): Result {
-  // With CR line ends, the library would take everything after a comment for part of it.
-  const isAllComment = /^\s*#[^\n]*$/.test(text);
-  const first = read(isAllComment ? repairWhitespace(text) : text);
-  if (first.problems.length === 0) return first;
-  const repaired = repairWhitespace(text);
-  const result = repaired === text ? first : read(repaired);
-  if (result.problems.length === 0) return result;
-  const lines = repaired.split("\n");
-  const oddByLine = new Map<number, string | undefined>();
-  const problems = result.problems.map((problem) => {
-    const { line = 0, message } = problem;
-    if (!oddByLine.has(line)) oddByLine.set(line, describeOddCharacter(lines[line - 1] ?? ""));
-    const odd = oddByLine.get(line);
-    return odd === undefined || message.includes(odd)
-      ? problem
-      : { ...problem, message: `${message}; the line contains ${odd}` };
-  });
-  return { ...result, problems };
-}
 
 /**
  * Replaces whitespace that YAML does not know by what it looks like: CR line ends, no-break and

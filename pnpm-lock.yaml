@@ -668,6 +668,9 @@ importers:
       '@ringwall/wire':
         specifier: workspace:*
         version: link:../../wire
+      fast-deep-equal:
+        specifier: 3.1.5
+        version: 3.1.5
 
   packages/model/kubernetes:
     dependencies:
@@ -1105,9 +1108,6 @@ importers:
       csv-parse:
         specifier: 7.0.3
         version: 7.0.3
-      yaml:
-        specifier: 2.9.1
-        version: 2.9.1
 
   packages/operator/server-setup:
     dependencies:
@@ -1241,6 +1241,9 @@ importers:
       '@ringwall/wire':
         specifier: workspace:*
         version: link:../../wire
+      '@scure/base':
+        specifier: 2.5.1
+        version: 2.5.1
 
   packages/runtime/streams:
     dependencies:
@@ -2678,6 +2681,9 @@ packages:
   '@rolldown/pluginutils@1.1.1':
     resolution: {integrity: sha512-glFIJDvLNDtJhT9qrMFWLPbvS+skxgt4L0K8Ei2YtnhPysAJnsI7nyxSJxKj4ADeKX0OLjC4ntRkwpLOoS3rwA==}
 
+  '@scure/base@2.5.1':
+    resolution: {integrity: sha512-pi38Cjk4fPUzffos11L3gf7w5WQMcY1PUG96T7FNb7OOdUxpvJaKg/SCSU/O8xaDqoJdcfDj1w3bz75wYW6fqQ==}
+
   '@sindresorhus/is@4.6.0':
     resolution: {integrity: sha512-t09vSN3MdfsyCHoFcTRCH/iUtG7OJ0CsjzB8cjAmKc/va/kIgeDI/TxsigdncE/4be734m0cvIYwNaV4i2XqAw==}
     engines: {node: '>=10'}
@@ -3314,6 +3320,9 @@ packages:
   fast-check@5.0.1:
     resolution: {integrity: sha512-QhqzI5HwDBlYie0+RelgFvb/M8vadSaq23nAGsVU8KDYrVAog+2xMJ7OOLLhQEsCR4hjQ+UMSNMXaBBnKjZ7fA==}
     engines: {node: '>=22.12.0'}
+
+  fast-deep-equal@3.1.5:
+    resolution: {integrity: sha512-FtbypQDYF6ec2oKHa0VSv9i/6OLyorn5YhL0q72e4VVu8Inec6UaCbRBhvEVluXXr6JO3Y/612ajh9VnS1N2wQ==}
 
   fast-fifo@1.3.2:
     resolution: {integrity: sha512-/d9sfos4yxzpwkDkuN7k2SqFKtYNmCTzgfEpz82x34IM9/zc8KGxQoXg1liNC/izpRM/MBdt44Nmx41ZWqk+FQ==}
@@ -4817,6 +4826,8 @@ snapshots:
 
   '@rolldown/pluginutils@1.1.1': {}
 
+  '@scure/base@2.5.1': {}
+
   '@sindresorhus/is@4.6.0': {}
 
   '@slack/types@3.4.0': {}
@@ -5397,6 +5408,8 @@ snapshots:
   fast-check@5.0.1:
     dependencies:
       pure-rand: 8.4.2
+
+  fast-deep-equal@3.1.5: {}
 
   fast-fifo@1.3.2: {}
 

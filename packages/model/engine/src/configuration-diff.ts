@@ -1,5 +1,5 @@
 import { type Configuration, diffLists } from "@ringwall/policy";
-import { deepEqual } from "./store/deep-equal.ts";
+import deepEqual from "fast-deep-equal";
 
 /** The parts of two configurations that may differ. */
 export interface Comparison {

@@ -6,7 +6,7 @@ import {
   sign,
   verify,
 } from "node:crypto";
-import { fromBase32, toBase32 } from "./base32.ts";
+import { base32nopad } from "@scure/base";
 import { KeysError } from "./errors.ts";
 
 /** The type of an NKey. Its encoded public key starts with the type's initial. */
@@ -112,12 +112,13 @@ function encode(prefix: readonly number[], key: Uint8Array): string {
   const checksum = crc16(bytes.subarray(0, -2));
   bytes[bytes.length - 2] = checksum & 0xff;
   bytes[bytes.length - 1] = checksum >>> 8;
-  return toBase32(bytes);
+  return base32nopad.encode(bytes);
 }
 
 function decode(text: string): Uint8Array | undefined {
-  const bytes = text.length > 64 ? undefined : fromBase32(text);
-  if (bytes === undefined || bytes.length < 3) return undefined;
+  // The library throws for any other text. These lengths are those of a public key and a seed.
+  if (!/^[A-Z2-7]{56}(?:[A-Z2-7][AEIMQUY4])?$/.test(text)) return undefined;
+  const bytes = base32nopad.decode(text);
   const body = bytes.subarray(0, -2);
   const [low = 0, high = 0] = bytes.subarray(-2);
   return crc16(body) === (low | (high << 8)) ? body : undefined;

@@ -1,5 +1,5 @@
 import { createHash } from "node:crypto";
-import { toBase32 } from "./base32.ts";
+import { base32nopad } from "@scure/base";
 import { KeysError } from "./errors.ts";
 import { isSignedBy, type KeyPair } from "./nkey.ts";
 
@@ -46,7 +46,7 @@ export function issueToken(issuer: KeyPair, parts: TokenOptions): string {
     name,
     sub,
   };
-  const jti = toBase32(createHash("sha512-256").update(JSON.stringify(base)).digest());
+  const jti = base32nopad.encode(createHash("sha512-256").update(JSON.stringify(base)).digest());
   const signed = `${part(HEADER)}.${part({ jti, ...base, nats: { ...nats, version: VERSION } })}`;
   return `${signed}.${Buffer.from(issuer.sign(Buffer.from(signed))).toString("base64url")}`;
 }

@@ -5,8 +5,8 @@ import {
   clusterRoutesOf,
   FollowedRoutes,
 } from "@ringwall/routes";
+import deepEqual from "fast-deep-equal";
 import type { LabelIndex } from "../labels/label-index.ts";
-import { deepEqual } from "../store/deep-equal.ts";
 
 const NONE: readonly string[] = [];
 

@@ -8,7 +8,7 @@ import {
   serviceOf,
   type Tags,
 } from "@ringwall/routes";
-import { deepEqual } from "../store/deep-equal.ts";
+import deepEqual from "fast-deep-equal";
 import { Interner } from "../store/interner.ts";
 import { Links } from "../store/links.ts";
 import { SetMultimap } from "../store/set-multimap.ts";

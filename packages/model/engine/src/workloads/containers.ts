@@ -9,10 +9,10 @@ import {
   sortedContainers,
   type WorkloadSpec,
 } from "@ringwall/policy";
+import deepEqual from "fast-deep-equal";
 import { EMPTY_CONFIGURATION } from "../configuration-diff.ts";
 import type { Ruleset } from "../rules/ruleset.ts";
 import type { RulesetStore } from "../rules/ruleset-store.ts";
-import { deepEqual } from "../store/deep-equal.ts";
 
 const NO_GUESTS: readonly WorkloadSpec[] = [];
 

@@ -6,12 +6,12 @@ import {
   withinGrants,
   ZONE_LABEL,
 } from "@ringwall/policy";
+import deepEqual from "fast-deep-equal";
 import type { EndpointBuckets } from "../routes/buckets.ts";
 import type { ClusterCallers } from "../routes/cluster-callers.ts";
 import type { ClusterView } from "../routes/cluster-view.ts";
 import type { RouteStore } from "../routes/route-store.ts";
 import { Column } from "../store/column.ts";
-import { deepEqual } from "../store/deep-equal.ts";
 import { IdAllocator } from "../store/id-allocator.ts";
 import { IntLists } from "../store/int-lists.ts";
 import { itemAt } from "../store/item-at.ts";

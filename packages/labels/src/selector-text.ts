@@ -1,6 +1,6 @@
 import { compareBytes } from "@ringwall/byte-order";
 import { LabelsError } from "./errors.ts";
-import { isLabelKey, isLabelValue } from "./grammar.ts";
+import { isLabelKey, isLabelValue, LABEL_BYTES_MAX } from "./grammar.ts";
 import {
   ANY_VALUE,
   hasPositiveTerm,
@@ -70,6 +70,7 @@ function parseTerms(text: string, acceptsWildcard: boolean): SelectorSpec {
 function readKey(token: string, tokens: Iterator<string>): { key: string; isNegated: boolean } {
   const isAttached = token.endsWith(NEGATED);
   const key = isAttached ? token.slice(0, -1) : token;
+  checkLength("key", key);
   if (!isLabelKey(key)) throw syntax(`${quote(token)} is no label key`);
   const following = next(tokens);
   const isDetached = !isAttached && following === NEGATED;
@@ -101,9 +102,16 @@ function next(tokens: Iterator<string>): string | undefined {
 
 function readValue(key: string, token: string | undefined): string {
   if (token === undefined) throw syntax(`key ${key} has no value`);
+  checkLength("value", token);
   if (token !== ANY_VALUE && !isLabelValue(token))
     throw syntax(`${quote(token)} is no value for key ${key}`);
   return token;
+}
+
+function checkLength(part: "key" | "value", text: string): void {
+  if (text.length <= LABEL_BYTES_MAX) return;
+  const reason = `${quote(text)} is too long; a label ${part} has at most ${LABEL_BYTES_MAX} bytes`;
+  throw new LabelsError("selector-syntax", `selector: ${reason}`, reason);
 }
 
 function quote(text: string): string {

@@ -28,3 +28,15 @@ export function abbreviateLines(
 export function andMore(omitted: number): string[] {
   return omitted > 0 ? [`and ${omitted} more`] : [];
 }
+
+const MESSAGE_CHARACTERS = 1000;
+const LONG_WORD = /\S{200,}/g;
+
+/** Shortens a message that quotes a huge value. Its start and its end, which give the cause, stay. */
+export function abbreviateMessage(message: string): string {
+  if (message.length <= MESSAGE_CHARACTERS) return message;
+  const ends = (text: string, kept: number) =>
+    `${text.slice(0, kept)}…${text.slice(-kept)}`.toWellFormed();
+  const short = message.replace(LONG_WORD, (word) => ends(word, 40));
+  return short.length > 2 * MESSAGE_CHARACTERS ? ends(short, MESSAGE_CHARACTERS / 2) : short;
+}

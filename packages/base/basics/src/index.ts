@@ -1,4 +1,4 @@
-export { abbreviateLines, abbreviateList, andMore } from "./abbreviate.ts";
+export { abbreviateLines, abbreviateList, abbreviateMessage, andMore } from "./abbreviate.ts";
 export { AgentError, type AgentErrorCode } from "./agent-error.ts";
 export { Backoff, backoffMs } from "./backoff.ts";
 export { count } from "./count.ts";
@@ -7,6 +7,7 @@ export { describeError, type ErrorReport, reportError } from "./error-report.ts"
 export { escapeControls, UNSAFE_CHARACTERS } from "./escape-controls.ts";
 export { firstIndex } from "./first-index.ts";
 export {
+  abbreviateFinding,
   type FindingLine,
   OperatorError,
   type OperatorErrorCode,

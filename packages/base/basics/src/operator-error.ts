@@ -1,3 +1,4 @@
+import { abbreviateMessage } from "./abbreviate.ts";
 import { RingwallError, type RingwallErrorOptions } from "./ringwall-error.ts";
 
 /** Error categories. The CLI maps each to an exit code. */
@@ -42,7 +43,17 @@ export class OperatorError extends RingwallError<OperatorErrorCode> {
     message: string,
     { cause, ...details }: OperatorErrorDetails & RingwallErrorOptions = {},
   ) {
-    super(code, message, { hint: details.hint, cause });
-    this.details = details;
+    super(code, abbreviateMessage(message), { hint: details.hint, cause });
+    const findings = details.findings?.map(abbreviateFinding);
+    this.details = findings ? { ...details, findings } : details;
   }
+}
+
+/** Shortens the huge keys and values that a finding quotes. */
+export function abbreviateFinding(finding: FindingLine): FindingLine {
+  return {
+    ...finding,
+    path: abbreviateMessage(finding.path),
+    message: abbreviateMessage(finding.message),
+  };
 }

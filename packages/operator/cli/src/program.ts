@@ -1,3 +1,4 @@
+import { abbreviateMessage } from "@ringwall/basics/abbreviate";
 import { Command } from "commander";
 import { COMMAND_GROUPS, COMMANDS, type CommandEntry } from "./command-list.ts";
 import { allCommands } from "./command-tree.ts";
@@ -52,7 +53,11 @@ function configureCommand(command: Command, context: CommandContext, usageOutput
       writeOut: (text) => context.stdout.write(text),
       getOutHelpWidth: () => context.stdout.columns || 80,
       outputError: (text, write) =>
-        write(text.replace(/.+/g, (line) => foldLine(line, columnsOf(usageOutput), 2).join("\n"))),
+        write(
+          text.replace(/.+/g, (line) =>
+            foldLine(abbreviateMessage(line), columnsOf(usageOutput), 2).join("\n"),
+          ),
+        ),
       writeErr: (text) => usageOutput.write(text),
     })
     .configureHelp({ formatHelp });

@@ -1,4 +1,4 @@
-import type { FindingLine } from "@ringwall/basics";
+import { abbreviateFinding, type FindingLine } from "@ringwall/basics/operator-error";
 import { fileText } from "@ringwall/policy/paths";
 import type { Paint } from "./paint.ts";
 
@@ -11,15 +11,18 @@ export function compareFindings(a: FindingLine, b: FindingLine): number {
 
 /** One line per finding: `file:line: error[rule] path: message`. */
 export function findingLines(findings: readonly FindingLine[], paint: Paint): string[] {
-  return [...findings].sort(compareFindings).map((finding) => {
-    const place = placeOf(finding);
-    const severity = finding.warning
-      ? paint.yellow(`warning[${finding.rule}]`)
-      : paint.red(`error[${finding.rule}]`);
-    const path = finding.path === "" ? "" : ` ${finding.path}:`;
-    const where = place === "" ? "" : `${paint.bold(place)}: `;
-    return `${where}${severity}${path} ${finding.message}`;
-  });
+  return findings
+    .map(abbreviateFinding)
+    .sort(compareFindings)
+    .map((finding) => {
+      const place = placeOf(finding);
+      const severity = finding.warning
+        ? paint.yellow(`warning[${finding.rule}]`)
+        : paint.red(`error[${finding.rule}]`);
+      const path = finding.path === "" ? "" : ` ${finding.path}:`;
+      const where = place === "" ? "" : `${paint.bold(place)}: `;
+      return `${where}${severity}${path} ${finding.message}`;
+    });
 }
 
 function placeOf({ file, line }: FindingLine): string {

@@ -1,27 +1,25 @@
 import { type FlowRow, flowPast, namesText, timeText } from "@ringwall/client";
-import { type FittedColumn, fittedTable } from "./fitted-table.ts";
 import type { Out } from "./out.ts";
 import type { Paint } from "./paint.ts";
+import type { Column } from "./table.ts";
 
-/** When a flow was last observed. The short form has neither year nor seconds. */
-export const LAST_SEEN: FittedColumn<{ readonly last: string }> = {
+/** When a flow was last observed. */
+export const LAST_SEEN: Column<{ readonly last: string }> = {
   title: "LAST",
   cell: ({ last }) => timeText(last),
-  shortCell: ({ last }) => timeText(last).slice(5, -3),
 };
 
 /** Formats rows as a table. */
 export function flowTable(out: Out, rows: readonly FlowRow[], outbound = false): readonly string[] {
   const { paint } = out;
-  return fittedTable<FlowRow>(
-    out,
+  return out.table<FlowRow>(
     [
       { title: "FROM", cell: ({ from }) => paint.bold(from) },
       { title: "TO", cell: ({ to }) => paint.bold(to) },
       { title: "PORT", cell: ({ target }) => target },
       { title: "CONNECTIONS", cell: connectionsText, align: "right" },
       LAST_SEEN,
-      { title: "", cell: (row) => noteText(row, outbound, paint) },
+      { title: "", cell: (row) => noteText(row, outbound, paint), whole: true },
     ],
     rows,
   );

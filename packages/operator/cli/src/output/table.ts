@@ -146,6 +146,7 @@ function maxLines<Row>({ whole }: Column<Row>): number {
 function linesBelow<Row>(column: Column<Row>, text: string, available: number): string[] {
   if (text === "") return [];
   const label = column.title === "" ? INDENT : `${INDENT}${column.title} `;
+  if (column.title === "" && column.whole) return foldLine(label + text, available, 0);
   if (isColoured(text)) return foldLine(label + text, available, INDENT.length);
   const isBeside = label.length + longestLength(text.split(WORD_ENDS)) <= available;
   const indent = isBeside ? " ".repeat(label.length) : INDENT;

@@ -1,6 +1,5 @@
 import { count, keptEnforcedLines, shownState, type WorkloadView } from "@ringwall/client";
 import { NAMESPACE_LABEL, NODE_LABEL } from "@ringwall/kubernetes";
-import { foldLine } from "./fold-line.ts";
 import { labelText } from "./labels.ts";
 import { modeCell, notEnforcingSummary } from "./not-enforcing.ts";
 import type { Out } from "./out.ts";
@@ -10,7 +9,7 @@ import { type Column, tableFits } from "./table.ts";
 
 type ColumnName = "id" | "host" | "labels" | "address" | "addresses" | "mode" | "version" | "state";
 
-const REASON: Column<WorkloadView> = { title: "", cell: reasonOf };
+const REASON: Column<WorkloadView> = { title: "", cell: reasonOf, whole: true };
 
 /** Returns a workload's labels as a key-value object. */
 export function labelsOf(view: WorkloadView): Record<string, string> {
@@ -49,30 +48,16 @@ function isFromKubernetes({ labels }: WorkloadView): boolean {
 function wideTable(out: Out, views: readonly WorkloadView[]): string[] {
   const { id, host, labels, addresses, mode, version, state } = columns(out.paint);
   const hosts = views.some((view) => view.host !== undefined) ? [host] : [];
-  const shown = [id, ...hosts, labels, addresses, mode, version, state];
-  if (tableFits([...shown, REASON], views, out.columns))
-    return out.table([...shown, REASON], views);
-  const reasons = views
-    .filter(reasonOf)
-    .map((view) => `${view.id}: ${reasonOf(view).replace(/\s+/g, " ")}`);
-  return [...out.table(shown, views), ...reasons.flatMap((line) => foldLine(line, out.columns, 2))];
+  return out.table([id, ...hosts, labels, addresses, mode, version, state, REASON], views);
 }
 
 /** Ids are never broken, so that they can be copied. Columns that do not fit are left out. */
 function briefTable(out: Out, views: readonly WorkloadView[]): string[] {
   const { id, host, address, mode, state } = columns(out.paint);
-  // A pipe gets one line for each workload.
-  if (!out.isTerminal) return out.table([id, host, address, mode, state, REASON], views);
-  const shown = [[host, address, mode], [host, mode], [address, mode], [mode], []]
+  const shown = [[host, address, mode], [host, mode], [address, mode], [mode]]
     .map((middle) => [id, ...middle, state])
     .find((each) => tableFits(each, views, out.columns));
-  if (shown === undefined) return out.table([id, state, REASON], views);
-  const lines = out.table(shown, views);
-  const reasons = ["", ...views.map(reasonOf)];
-  return lines.flatMap((line, index) => {
-    const reason = reasons[index]?.replace(/\s+/g, " ");
-    return reason ? [line, ...foldLine(`  ${reason}`, out.columns, 0)] : [line];
-  });
+  return out.table([...(shown ?? [id, state]), REASON], views);
 }
 
 /** Returns the note at the end of a workload's row. Empty if nothing is wrong. */

@@ -21,7 +21,6 @@ import { HISTORY_DAYS } from "@ringwall/streams";
 import { FlowFileSchema, GroupFlowsResponseSchema, type MissingEvidence } from "@ringwall/wire";
 import { Command, Option } from "commander";
 import { FILTER_HELP } from "../../help/filter-help.ts";
-import { fittedTable } from "../../output/fitted-table.ts";
 import { flowTable, LAST_SEEN } from "../../output/flow-table.ts";
 import { foldLine } from "../../output/fold-line.ts";
 import type { Out } from "../../output/out.ts";
@@ -200,8 +199,7 @@ async function listFlowGroups(session: Session, request: FlowRequest, keys: stri
   out.result(
     { ...result, ...(otherDirection && { otherDirection: otherDenialsJson(otherDirection) }) },
     () => [
-      ...fittedTable<(typeof rows)[number]>(
-        out,
+      ...out.table<(typeof rows)[number]>(
         [
           { title: "FROM", cell: ({ callers }) => out.paint.bold(names(callers)) },
           { title: "TO", cell: ({ called }) => out.paint.bold(names(called)) },

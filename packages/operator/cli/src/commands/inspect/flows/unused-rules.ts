@@ -7,7 +7,6 @@ import {
   secondsToIso,
   timeText,
 } from "@ringwall/client";
-import { fittedTable } from "../../../output/fitted-table.ts";
 import type { Session } from "../../../session.ts";
 
 /** `ringwall flows --unused-rules`: lists the allow rules that no flow of the window used. */
@@ -30,8 +29,7 @@ export async function listUnusedRules({ out, operator }: Session, windowMs: numb
   const since = secondsToIso(Number(summary.sinceUnixS));
   const until = secondsToIso(Number(summary.untilUnixS));
   const unlisted = unusedCount + unknownCount - rules.length;
-  const table = fittedTable<(typeof rules)[number]>(
-    out,
+  const table = out.table<(typeof rules)[number]>(
     [
       { title: "RULE", cell: ({ rule }) => out.paint.bold(rule) },
       { title: "DIRECTION", cell: ({ direction }) => direction },

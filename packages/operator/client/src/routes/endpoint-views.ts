@@ -155,8 +155,13 @@ function healthView(
   const problem =
     health === "healthy" ? (states.find((state) => state !== health) ?? unpublished) : health;
   const detail = problem === "failing" && failure ? `: ${failure}` : "";
-  const isUnconfirmed = spec.silence === undefined && checkOfRow(spec, row)?.silence === health;
-  const reason = problem ? `${ENDPOINT_STATE_TEXTS[problem]}${detail}` : "";
+  const check = checkOfRow(spec, row);
+  const isUnconfirmed = spec.silence === undefined && check?.silence === health;
+  const doubt =
+    health === "healthy" && check?.isDoubted
+      ? `its latest probes have failed, so routes prefer other endpoints${failure ? `: ${failure}` : ""}`
+      : "";
+  const reason = doubt || (problem ? `${ENDPOINT_STATE_TEXTS[problem]}${detail}` : "");
   return {
     presence: spec.presence,
     health,

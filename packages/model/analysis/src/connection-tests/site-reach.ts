@@ -15,7 +15,7 @@ import { ANY_PATTERN } from "../connections/conditions.ts";
 import { allowedPeers, type Grant } from "../connections/grants.ts";
 import type { RuleSide } from "../connections/rule-side.ts";
 import type { FleetModel } from "../fleet/fleet-model.ts";
-import type { PublishedSocket } from "../fleet/published-sockets.ts";
+import { dialledBy, type PublishedSocket } from "../fleet/published-sockets.ts";
 import type { Destination } from "./test-parties.ts";
 import type { Undenied } from "./undenied.ts";
 import type { Check } from "./violations.ts";
@@ -74,7 +74,8 @@ export class SiteReach {
         const own = bitSet(assigned, classes.size);
         const itself = classes.localGuestsIn(own).join() === socket.container ? own : EMPTY;
         const isLocal = model.find(socket.container).some(({ local }) => local);
-        return classesOf(socket.routes).map((member) => ({ ...socket, member, itself, isLocal }));
+        const routes = socket.bridgeRoute ? [socket.bridgeRoute] : socket.routes;
+        return classesOf(routes).map((member) => ({ ...socket, member, itself, isLocal }));
       });
       this.#sockets.set(site, sockets);
     }
@@ -116,8 +117,18 @@ export class SiteReach {
     const [called] = workloads;
     if (called === undefined || !this.#callersOn.has(siteOf(called))) return direct.passing;
     const host = siteOf(called);
-    const through = (socket: Socket, accepted: readonly Grant[], siblings: readonly Socket[]) =>
-      this.#through(rules, host, socket, accepted, siblings, direct);
+    // The alternatives to a socket are those for the port that the test names.
+    const through = (
+      socket: Socket,
+      accepted: readonly Grant[],
+      all: readonly Socket[],
+      named: "port" | "hostPort",
+    ) => {
+      const alike = all.filter(
+        (each) => each.protocol === socket.protocol && each[named] === socket[named],
+      );
+      return this.#through(rules, host, socket, accepted, alike, direct);
+    };
     if (called.id === host) {
       const sockets = (this.#sockets.get(host) ?? []).filter(
         ({ member, hostAddress }) =>
@@ -127,12 +138,14 @@ export class SiteReach {
             : member === endpoint.member),
       );
       return [
-        ...sockets.reduce(withoutPort, direct.passing),
+        ...sockets
+          .filter(({ bridgeRoute }) => endpoint || !bridgeRoute)
+          .reduce(withoutPort, direct.passing),
         ...sockets.flatMap((socket) => {
           const profile = this.#profiles.get(socket.container) ?? 0;
           const accepted = rules.into(profile, ANY_PATTERN);
           const left = socket.isLocal ? direct.undenied(accepted, profile) : accepted;
-          return through(socket, left, sockets);
+          return through(socket, left, sockets, "hostPort");
         }),
       ];
     }
@@ -145,7 +158,7 @@ export class SiteReach {
     return [
       ...direct.passing.map((grant) => (isLocal ? { ...grant, peers: grant.peers & near } : grant)),
       ...sockets.flatMap((socket) =>
-        through(socket, direct.accepted, sockets).map((grant) => ({
+        through(socket, direct.accepted, sockets, "port").map((grant) => ({
           ...grant,
           start: socket.port,
           end: socket.port,
@@ -156,9 +169,8 @@ export class SiteReach {
   }
 
   #socketsOf(container: WorkloadSpec): readonly Socket[] {
-    return (
-      this.#sockets.get(siteOf(container))?.filter((each) => each.container === container.id) ?? []
-    );
+    const sockets = this.#sockets.get(siteOf(container)) ?? [];
+    return sockets.filter((each) => each.container === container.id && !each.bridgeRoute);
   }
 
   /** Returns the calls to a host's port that its admin tier, the container and the callers allow. */
@@ -172,16 +184,13 @@ export class SiteReach {
   ): readonly Grant[] {
     const { classes } = this.#fleet;
     const { protocol, hostPort, port, member } = socket;
-    const family = classes.familyOf(member);
-    // A caller dials an address of its own IP version, or another if there is none.
-    const isDualStack = siblings.some(
-      (each) =>
-        each.protocol === protocol &&
-        each.port === port &&
-        classes.familyOf(each.member) !== family,
-    );
-    const admitted = allowedPeers(accepted, protocol, port) | socket.itself;
-    const callers = admitted & (isDualStack ? family : classes.all);
+    const isNear = (each: Socket) => each.bridgeRoute !== undefined;
+    const open = isNear(socket) ? siblings : siblings.filter((each) => !isNear(each));
+    const dialling = ([4, 6] as const)
+      .filter((version) => dialledBy([version], open).includes(socket))
+      .reduce((all, version) => all | classes.inFamily(version), EMPTY);
+    const inReach = isNear(socket) ? (this.#callersOn.get(host) ?? EMPTY) : classes.all;
+    const callers = (allowedPeers(accepted, protocol, port) | socket.itself) & dialling & inReach;
     const direction = RuleDirection.INBOUND;
     const admin = rules
       .rulesOf(this.#profiles.get(host) ?? 0, direction)

@@ -217,12 +217,12 @@ function unpublishedReason(
 ): string | undefined {
   const called = fleet.records.get(connection?.called[0] ?? "");
   if (connection === undefined || part.kind !== "allowed" || !called?.container) return undefined;
-  const { callers, guests, protocol, port } = connection;
+  const { callers, guests } = connection;
   const caller = fleet.recordOf((cause?.sources ?? guests ?? callers.addresses)[0] ?? "");
   const isNear = (caller?.host || caller?.id) === called.host;
   const isOpen =
     called.localAddresses.length === 0 ||
-    called.publishedPorts.some((each) => each.protocol === protocol && each.port === port);
+    fleet.socketsTo(called.host, called.id, connection).length > 0;
   return isNear || isOpen ? undefined : `: ${unpublishedText(called.host, called.id)}`;
 }
 

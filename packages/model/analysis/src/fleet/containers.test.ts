@@ -98,10 +98,24 @@ const RECORDS = [
   ...[container("api", "b", 2), container("web", "b", 3), container("db", "b", 4)],
 ];
 
-function setUp(more = "", agentVersion = "") {
+/** Returns the records with other published ports for `api-b`, and with callers of one IP version. */
+function publishing(...ports: readonly (readonly [string, number])[]) {
+  const api = container("api", "b", 2);
+  const publishedPorts = ports.map(([hostAddress, hostPort]) => ({
+    ...{ protocol: Protocol.TCP, port: 80, addresses: api.addresses },
+    ...{ hostAddress, hostPort },
+  }));
+  return [
+    ...RECORDS.map((each) => (each.id === api.id ? { ...api, publishedPorts } : each)),
+    { id: "only4", labels: { is: "office" }, addresses: ["10.0.0.8"] },
+    { id: "only6", labels: { is: "office" }, addresses: ["fd00::8"] },
+  ];
+}
+
+function setUp(more = "", agentVersion = "", records = RECORDS) {
   const model = new FleetModel(
-    RECORDS.map((each) => create(WorkloadRecordSchema, { ...each, enforced: true })),
-    RECORDS.map(({ id }) =>
+    records.map((each) => create(WorkloadRecordSchema, { ...each, enforced: true })),
+    records.map(({ id }) =>
       create(WorkloadStatusSchema, {
         workload: id,
         session: 1n,
@@ -251,6 +265,31 @@ describe("connection tests", () => {
       }
     },
   );
+
+  it.each<[string, Parameters<typeof publishing>, string, string, number, boolean]>([
+    ["a bridge, from its host's guest", [["172.18.0.1", 8080]], "web-b", "b", 8080, true],
+    ["a bridge, from another host", [["172.18.0.1", 8080]], "web-a", "b", 8080, false],
+    ["a bridge, by its container", [["172.18.0.1", 8080]], "web-a", "api-b", 80, false],
+    ["a bridge, where the host's rule decides", [["172.18.0.1", 8080]], "only4", "b", 8080, true],
+    ["loopback", [["127.0.0.1", 8080]], "web-a", "api-b", 80, false],
+    ["one address", [["10.0.0.2", 8080]], "web-a", "api-b", 80, true],
+    [
+      "another port for IPv6",
+      [
+        ["0.0.0.0", 8080],
+        ["::", 8081],
+      ],
+      "only6",
+      "b",
+      8080,
+      true,
+    ],
+  ])("agree with explain on a port published at %s", (_where, ports, from, to, port, isOpen) => {
+    const { verdict, failures } = setUp(from === "only6" ? PUBLIC : "", "", publishing(...ports));
+    expect(verdict(from, to, port).allowed).toBe(isOpen);
+    expect(failures(from, to, `denied: [${port}/tcp]`).length > 0).toBe(isOpen);
+    expect(failures(from, to, `allowed: [${port}/tcp]`).length === 0).toBe(isOpen);
+  });
 
   it("follow calls through docker-proxy", () => {
     const overIpv6 = ["fd00::9", "fd00::2"] as const;

@@ -158,6 +158,14 @@ export class FleetModel {
     return publishedSockets(this.find(host)[0], this.publishers.get(host));
   }
 
+  /** Returns the published ports through which other hosts reach a container's port. */
+  socketsTo(host: string, id: string, to: { protocol: number; port: number }): PublishedSocket[] {
+    return this.socketsOn(host).filter(
+      ({ container, protocol, port, routes }) =>
+        container === id && protocol === to.protocol && port === to.port && routes.length > 0,
+    );
+  }
+
   /** Returns the workload whose addresses and rules apply: `id`, or a host-network pod's node. */
   networkOwnerOf(id: string): string {
     const node = sharedNodeOf(this.records.get(id));

@@ -5,7 +5,7 @@ import { siteOf } from "@ringwall/policy";
 import type { WorkloadRecord } from "@ringwall/wire";
 import { hostRoute, isLocalRoute } from "../connections/address-classes.ts";
 import { reasonFor } from "../explain/reasons.ts";
-import { listensAt, type PublishedSocket } from "./published-sockets.ts";
+import { dialledBy, ipVersionOf, listensAt, type PublishedSocket } from "./published-sockets.ts";
 import { askRules, type Decide, type Question, routesAt } from "./question.ts";
 import { type ConnectionVerdict, canPass, openness, withGap, withNote } from "./verdict.ts";
 
@@ -20,7 +20,9 @@ export function withPublishedPorts(question: Question, decide: Decide): Connecti
   const [caller, called] = [fleet.recordOf(question.from), fleet.recordOf(question.to)];
   if (called === undefined || caller?.id === called.id) return decide(question);
   const site = caller && (caller.host || caller.id);
-  if (fleet.publishers.has(called.id)) return toHost(question, called.id, decide);
+  // An unknown caller that dials an address may be on that address's bridge.
+  const isNear = caller ? site === called.id : question.destination?.kind === "address";
+  if (fleet.publishers.has(called.id)) return toHost(question, called.id, isNear, decide);
   const local = routesAt(question, "destination").filter((route) =>
     called.localAddresses.some((address) => hostRoute(address) === route),
   );
@@ -42,10 +44,7 @@ function toContainer(
       `only ${host} knows this address of ${id}; other hosts call a published port`,
     );
   const addresses = routesAt(question, "destination").filter((route) => !local.includes(route));
-  const sockets = question.fleet
-    .socketsOn(host)
-    .filter(({ container }) => container === id)
-    .filter(({ protocol, port }) => protocol === question.protocol && port === question.port);
+  const sockets = question.fleet.socketsTo(host, id, question);
   const verdicts = throughEach(question, host, sockets, decide);
   if (addresses.length > 0) verdicts.push(decide({ ...question, destination: { addresses } }));
   return mostOpen(verdicts) ?? unreachable(question, unpublishedText(host, id));
@@ -69,28 +68,32 @@ function toListedGuest(
   return verdict.allowed ? withNote(verdict, note) : verdict;
 }
 
-function toHost(question: Question, host: string, decide: Decide): ConnectionVerdict {
+function toHost(
+  question: Question,
+  host: string,
+  isNear: boolean,
+  decide: Decide,
+): ConnectionVerdict {
   const dialled = routesAt(question, "destination");
   const sockets = question.fleet
     .socketsOn(host)
     .filter(
       ({ protocol, hostPort }) => protocol === question.protocol && hostPort === question.port,
     )
+    .filter(({ bridgeRoute }) => isNear || bridgeRoute === undefined)
     .map((socket) => ({ ...socket, routes: dialled.filter((route) => listensAt(socket, route)) }));
   return mostOpen(throughEach(question, host, sockets, decide)) ?? decide(question);
 }
 
-/** A caller dials an address of its own IP version, or another if there is none. */
 function throughEach(
   question: Question,
   host: string,
   sockets: readonly PublishedSocket[],
   decide: Decide,
 ): ConnectionVerdict[] {
-  const versions = new Set(routesAt(question, "source").map(isIpv6));
+  const versions = routesAt(question, "source").map(ipVersionOf);
   const open = sockets.filter(({ routes }) => routes.length > 0);
-  const alike = open.filter(({ hostAddress }) => versions.has(isIpv6(hostAddress)));
-  return (alike.length > 0 ? alike : open).map((each) => through(question, host, each, decide));
+  return dialledBy(versions, open).map((each) => through(question, host, each, decide));
 }
 
 /** The host's admin tier decides first. Its other rules count only until the container is enforced. */

@@ -13,6 +13,8 @@ export interface PublishedSocket extends PublishedPortSpec {
   readonly container: string;
   /** The addresses of the host at which other machines call it. */
   readonly routes: readonly string[];
+  /** Set if it listens only at this address of a bridge, which only the host and its guests can call. */
+  readonly bridgeRoute: string | undefined;
 }
 
 /** Returns the ports that a host publishes for these containers. */
@@ -25,6 +27,9 @@ export function publishedSockets(
       ...published,
       container: id,
       routes: listeningAddresses(published, host).flatMap((each) => hostRoute(each) ?? []),
+      bridgeRoute: host?.bridgeAddresses?.includes(published.hostAddress)
+        ? hostRoute(published.hostAddress)
+        : undefined,
     })),
   );
 }
@@ -34,4 +39,17 @@ export function listensAt({ hostAddress }: PublishedPortSpec, route: string): bo
   return isWildcardAddress(hostAddress)
     ? isIpv6(route) === isIpv6(hostAddress)
     : route === hostRoute(hostAddress);
+}
+
+/** Returns the sockets that a caller tries: those of its own IP versions, or all if there is none. */
+export function dialledBy<Socket extends PublishedSocket>(
+  ipVersions: readonly number[],
+  sockets: readonly Socket[],
+): readonly Socket[] {
+  const alike = sockets.filter(({ hostAddress }) => ipVersions.includes(ipVersionOf(hostAddress)));
+  return alike.length > 0 ? alike : sockets;
+}
+
+export function ipVersionOf(address: string): 4 | 6 {
+  return isIpv6(address) ? 6 : 4;
 }

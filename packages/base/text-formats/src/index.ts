@@ -3,6 +3,7 @@ export { type Decoded, decodeText, toUtf8 } from "./decode-text.ts";
 export { type Address, hostPort } from "./host-port.ts";
 export { DEPTH_MESSAGE, YAML_LIMITS } from "./limits.ts";
 export { manifestText } from "./manifest-text.ts";
+export { repairWhitespace } from "./old-whitespace.ts";
 export {
   type ParsedYaml,
   parseYaml,

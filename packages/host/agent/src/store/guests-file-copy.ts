@@ -4,6 +4,7 @@ import { replaceFile } from "@ringwall/files";
 import type { FoundTable } from "@ringwall/guest-tables";
 import type { LocalGuest } from "../guests/bindings.ts";
 import { parseGuestsFile } from "../guests/guests-file.ts";
+import { convertOldGuestsFile } from "./old-formats/guests-file.ts";
 
 const FILE = "guests.last-valid";
 
@@ -24,7 +25,7 @@ export class GuestsFileCopy {
    */
   async load(): Promise<readonly LocalGuest[] | undefined> {
     try {
-      const guests = parseGuestsFile(this.#path, await readFile(this.#path));
+      const guests = this.#parse(await readFile(this.#path));
       const holders = new Map(
         guests.flatMap(({ workload, addresses }) => addresses.map((each) => [each, workload])),
       );
@@ -44,5 +45,13 @@ export class GuestsFileCopy {
 
   remove(): Promise<void> {
     return rm(this.#path, { force: true });
+  }
+
+  #parse(bytes: Buffer): readonly LocalGuest[] {
+    try {
+      return parseGuestsFile(this.#path, bytes);
+    } catch {
+      return parseGuestsFile(this.#path, convertOldGuestsFile(bytes));
+    }
   }
 }

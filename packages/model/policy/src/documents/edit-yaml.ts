@@ -1,6 +1,5 @@
-import { parseYaml, scalarText } from "@ringwall/text-formats";
+import { parseYaml, repairWhitespace, scalarText } from "@ringwall/text-formats";
 import { type Document, isScalar, visit } from "yaml";
-import { repairWhitespace } from "./old-whitespace.ts";
 import { readDocument } from "./read-document.ts";
 
 /**

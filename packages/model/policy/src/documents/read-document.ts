@@ -1,6 +1,7 @@
 import {
   nameOddCharacters,
   parseYaml,
+  repairWhitespace,
   type YamlDocument,
   type YamlProblem,
 } from "@ringwall/text-formats";
@@ -8,7 +9,6 @@ import type { Finding, FindingRule } from "../finding.ts";
 import { LIMITS } from "../limits.ts";
 import { Cursor, type ParseState } from "./cursor.ts";
 import { type Document, isDocumentKind } from "./document.ts";
-import { repairWhitespace } from "./old-whitespace.ts";
 import { adviseOnKind } from "./right-forms.ts";
 import { readShape } from "./shapes.ts";
 

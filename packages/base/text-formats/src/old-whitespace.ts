@@ -1,5 +1,5 @@
 // Documents are stored byte for byte, and releases up to 0.8.0 accepted whitespace that YAML does not
-// allow. Streams, backups and pulled repos can therefore hold it.
+// allow. Streams, backups, pulled repos and agents' state can therefore hold it.
 
 const SPECIAL_SPACES = /[\u00a0\u2000-\u200b\u202f\u205f\u2060\u3000\ufeff]+/g;
 const ZERO_WIDTH = /[\u200b\u2060\ufeff]/g;

@@ -246,15 +246,13 @@ describe.skipIf(NO_BROWSER !== "")("the Changes screen", () => {
     await expectNoEvents(guest, `${consoles.proxied}/?view=changes`);
   });
 
-  it("says that the effect could not be computed while the registrar is down", async () => {
+  it("computes the effect also while the registrar is down", async () => {
     const pid = shop.dev.pids.get("registrar") ?? Number.NaN;
     process.kill(pid, "SIGSTOP");
     try {
       await open("&commit=2");
-      await page
-        .locator(".effect .note", { hasText: "could not be computed" })
-        .waitFor({ timeout: 90_000 });
-      expect(await texts(".effect h3")).toEqual([]);
+      await page.locator(".effect .basis").waitFor({ timeout: 90_000 });
+      expect(await texts(".effect h3")).toContain("opens 1");
     } finally {
       process.kill(pid, "SIGCONT");
     }

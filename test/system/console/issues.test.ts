@@ -130,7 +130,7 @@ describe.skipIf(NO_BROWSER !== "")("a viewer's console", () => {
     await issue("TCPRoute lab/api").waitFor(WAIT);
     await issue("pay/api").getByText("Route refuses a share").waitFor(WAIT);
     const unlisted = async () => {
-      const printed = await status();
+      const printed = (await status()).replaceAll("`", "");
       const texts = await page.locator(".needs :is(.subject, .words)").allTextContents();
       return texts.flatMap((text) => text.split("→ ")).filter((text) => !printed.includes(text));
     };

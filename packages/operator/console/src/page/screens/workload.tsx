@@ -166,7 +166,7 @@ function Workload({ answer }: { readonly answer: WorkloadAnswer }) {
             The console is read-only. Copy a command and run it in your terminal.
           </p>
           <div class="commands">
-            {MODES.filter((mode) => mode !== row.mode).map((mode) => (
+            {MODES.filter((mode) => mode !== row.mode && !row.isQuarantined).map((mode) => (
               <Command key={mode} command={`mode ${row.id} ${mode}`} />
             ))}
             <Command command={`label ${row.id} KEY=VALUE`} />

@@ -152,6 +152,11 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
 /** Output that the commands of a block, or else of its page, must produce. */
 const PROMISED: Readonly<Record<string, readonly RegExp[]>> = {
   "quickstart=try": [/converged: \d+ agents/, /converged: 1 agent /, /^DENIED/m],
+  "audit=past": [/^at .* UTC, commit \d+/m],
+  "grant=allow": [
+    /^allowed batch-1 to db-1 on 5432\/tcp: commit/m,
+    /^grant \w+ ends at .* UTC, in 2h/m,
+  ],
   "docs/quickstart.md": [/^would commit/m, /^opens 1/m, /^ALLOWED {2}bastion-1 → db-1/m],
 };
 
@@ -170,8 +175,17 @@ const PLACEHOLDERS: readonly (readonly [string, string])[] = [
   ["--who NAME", "--who admin"],
   ["NAME", "db-1"],
   ["NODE", "db-1"],
+  ["GUEST", "db-1"],
   ["show N", "show 1"],
+  ["show COMMIT", "show 2"],
+  ["--since TIME --until TIME", "--since 1h --until 1s"],
 ];
+
+/** Fits the blocks that name other hosts and times to the example fleet. */
+const ADAPTED: Readonly<Record<string, (text: string) => string>> = {
+  "audit=past": (text) => text.replaceAll(/--at \S+/g, "--at 1s").replace("=db ", "=db-primary "),
+  "grant=allow": (text) => /^\$ (.*)/.exec(text)?.[1].replace("laptop-7", "batch-1") ?? "false",
+};
 
 /** The examples in `--help` that change nothing, and need only the example fleet and its repo. */
 const HELP_EXAMPLES = Object.entries(EXAMPLES)
@@ -202,7 +216,8 @@ describe("the commands in the documentation", { timeout: 240_000 }, () => {
   it.each(blocks.filter(({ name }) => !(name in ELSEWHERE)))(
     "run as written in $page: $name",
     async (block) => {
-      const { code, said } = await checkout.run(block);
+      const text = ADAPTED[block.name]?.(block.text) ?? block.text;
+      const { code, said } = await checkout.run({ ...block, text });
       expect(code, said).toBe(0);
       const promised = PROMISED[block.name] ?? PROMISED[block.page] ?? [];
       for (const words of promised) expect(said).toMatch(words);

@@ -16,7 +16,7 @@ import { openScreen } from "./screens.ts";
 const PICTURES = [
   { file: "console-now.png", screen: "now", height: 1060 },
   { file: "console-matrix.png", screen: "cell", height: 860 },
-  { file: "console-map.png", screen: "map", height: 860 },
+  { file: "console-map.png", screen: "map", height: 1200 },
   { file: "console-service.png", screen: "service", height: 860 },
 ] as const;
 const WIDTH = 1360;
@@ -37,6 +37,7 @@ try {
   for (const { file, screen, height } of PICTURES) {
     await page.setViewportSize({ width: WIDTH, height });
     await openScreen(page, screen);
+    await page.locator("h1:has-text('Loading'), .loading").first().waitFor({ state: "detached" });
     await page.screenshot({ path: join(ROOT, "docs", "images", file) });
   }
   await browser.close();

@@ -10,12 +10,18 @@ const ENFORCED = {
   text: "kind: Inventory\nname: db\nselector: role=db\nmode: enforced\n",
 };
 
+/** Below this size, `status` also reads the whole fleet to check its selectors. */
+const GROUPS = Array.from({ length: 1000 }, (_, at) => ({
+  path: `policy/address-group/g${at}/address-group.yaml`,
+  text: `kind: AddressGroup\nname: g${at}\ncidrs: [10.3.0.0/16]\n`,
+}));
+
 let plane: ControlPlane;
 
 beforeAll(async () => {
   plane = await ControlPlane.start({ separate: true });
   await plane.add("agent-gateway");
-  await plane.operator.commit([ENFORCED], "enforce");
+  await plane.operator.commit([ENFORCED, ...GROUPS], "enforce");
   const db = { id: "db-1", addresses: ["10.9.0.1"] };
   await plane.operator.report({ ...db, labels: { role: "db" } });
   const read = () => api(plane.bus).call("workload.list", {});
@@ -76,7 +82,7 @@ function settledStatus(hosts: number): ReturnType<typeof runStatus> {
   );
 }
 
-it("status makes the same requests at ten times the size, and prints what a full read finds", async () => {
+it("status of a large tree makes the same requests for ten times the hosts, and prints what a full read finds", async () => {
   const kept = [{ id: "db-1", keptThough: "no inventory document sets its mode" }];
   for (const hosts of [3, 30]) {
     await growTo(hosts);
@@ -94,7 +100,7 @@ it("status makes the same requests at ten times the size, and prints what a full
       "status.list",
       "workload.list",
     ]);
-    expect(document).toMatchObject({ head: { files: hosts + 1 }, kept });
+    expect(document).toMatchObject({ head: { files: GROUPS.length + hosts + 1 }, kept });
   }
   await plane.stop(["renderer"]);
   const { document, calls } = await runStatus();

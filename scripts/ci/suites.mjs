@@ -264,7 +264,7 @@ export const SUITES = [
         core: TAGGED,
         // Ubuntu's package installs a snap. GitHub's runners have a Chromium that is not from a package.
         packages: existsSync("/usr/bin/chromium") ? [] : ["chromium"],
-        timeoutMinutes: 15,
+        timeoutMinutes: 30,
       },
     ],
   },

@@ -14,6 +14,7 @@ const PORTS = [22, 443, 5432, 6379, 8080, 8444];
 const MODES = ["enforced", "simulation", "visibility"];
 const OVERRIDE = ["--override", "test", "--wait=120"];
 const RANDOM_CHANGES = 6;
+const LATER_COMMITS = 20;
 const WAIT = { timeout: 120_000, interval: 1_000 };
 
 interface Flow {
@@ -114,11 +115,16 @@ describe.skipIf(NO_BROWSER !== "").each([0, 1])(
 
     afterAll(() => shop?.[Symbol.asyncDispose]());
 
-    it("for each commit's effect and hosts, also after a restart", async () => {
+    it("for each commit's effect and hosts, also after a restart and more commits", async () => {
       await shop.dev.crash("control-plane");
       await expect
         .poll(async () => (await shop.dev.run("status")).stdout, WAIT)
         .toContain("converged");
+      const file = join(shop.directory, "spare.yaml");
+      for (let at = 0; at < LATER_COMMITS; at += 1) {
+        await writeFile(file, `{ kind: AddressGroup, name: spare, cidrs: [192.0.2.${at}] }`);
+        await shop.dev.read("apply", "-f", file);
+      }
       expect(made.filter(({ connections }) => connections).length).toBeGreaterThanOrEqual(5);
       for (const { what, sequence, connections, hosts } of made) {
         const show = ["show", `${sequence}`, "--flows", "--no-diff"];

@@ -71,35 +71,42 @@ export async function pastEffect(
 ): Promise<PastEffect> {
   const unixMs = Number(commit.timeUnixMs);
   const operator = known ?? (await fleetOfCommit(live, commit));
-  const filesOf = async (at: CommitSummary | undefined) =>
-    readParsedFiles(operator, at ? (await readConfigTree(operator, idOf(at))).files : []);
-  const { configuration: older } = await filesOf(parent);
-  const tree = await filesOf(commit);
+  const filesOf = async (id: Uint8Array | undefined) =>
+    readParsedFiles(operator, id ? (await readConfigTree(operator, id)).files : []);
+  const { configuration: older } = await filesOf(parent && idOf(parent));
+  const tree = await filesOf(idOf(commit));
   const { workloads, statuses, unixMs: fleetUnixMs } = operator.fleet;
   const merge = await analysisMerger(operator, [older, tree.configuration], { workloads });
   const [was, after] = [merge(older, unixMs), merge(tree.configuration, unixMs)];
   // The commit that marks a deadline changes nothing but the time.
   const isDeadline = parent !== undefined && JSON.stringify(was) === JSON.stringify(after);
   const before = isDeadline ? merge(older, Number(parent.timeUnixMs)) : was;
+  // After a gap in the history, the fleet can have the marks of later commits.
+  const isLater = operator.fleet.sequence > Number(commit.inputs?.configSequence);
+  const later = isLater ? [(await filesOf(operator.fleet.commitId)).configuration] : [];
   const effect = await effectOnFleet(
     live,
     commit,
     { before, after, tree, lost: [] },
     new FleetModel(workloads, statuses),
+    later,
   );
   return { ...effect, fleetSize: workloads.length, fleetUnixMs };
 }
 
-/** The registry's `enforced` marks in `model` may be from before the commit, or may follow from it already. */
+/** The registry's `enforced` marks in `model` may be from before the commit, or may follow from it or a `later` one. */
 async function effectOnFleet(
   operator: Operator,
   commit: CommitSummary | undefined,
   sides: Configurations,
   model: FleetModel,
+  later: readonly Configuration[] = [],
 ): Promise<ConnectionEffect> {
   const sequence = commit?.inputs?.configSequence ?? 0n;
   const weakened = new Set(commit?.weakens ? await readWeakened(operator, sequence) : []);
-  const declared = enforcedBy(sides.after, model.workloads);
+  const declared = new Set(
+    [sides.after, ...later].flatMap((each) => [...enforcedBy(each, model.workloads)]),
+  );
   const workloads = model.workloads.map((spec) => {
     if (weakened.has(spec.id)) return { ...spec, enforced: true };
     const markedAt = model.records.get(spec.id)?.enforcedAt?.configSequence ?? 0n;

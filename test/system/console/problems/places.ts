@@ -155,7 +155,8 @@ export class Places implements AsyncDisposable {
       return kinds.filter((kind) => !titles.includes(kind.slice(1)));
     };
     await expect.poll(shown, WAIT).toEqual([]);
-    await expect.poll(() => this.check(), WAIT).toMatchObject({ code: 0 });
+    const code = lasting.some((name) => PROBLEMS[name].severity === "critical") ? 6 : 0;
+    await expect.poll(() => this.check(), WAIT).toMatchObject({ code });
     const remedies = [...lasting, "unmatched" as const].map((name) => PROBLEMS[name].remedy);
     const advice = async () => {
       const { stdout } = await this.plane.ringwall(["status"]);

@@ -40,7 +40,9 @@ export function conclude(evaluation: Evaluation): Conclusion {
   const into =
     inbound &&
     reportOf(inbound, isAllowed || arriving.length === 0 ? relevant : arriving, "sources");
-  const out = outbound && reportOf(outbound, relevant, "destinations");
+  // If nothing passes, the source's denials count too: an exemption there can open such a path.
+  const leaving = passing.length > 0 ? relevant : paths;
+  const out = outbound && reportOf(outbound, leaving, "destinations");
   const exempted = [out, into].flatMap((each) => each?.report.exempted ?? []);
   const common = {
     ...(exempted.length > 0 && { exempted }),
@@ -49,7 +51,7 @@ export function conclude(evaluation: Evaluation): Conclusion {
     ...(into?.report.nearest && { nearest: into.report.nearest }),
     ...(into && into.report.passedBy.length > 0 && { passedBy: into.report.passedBy }),
     ...(into?.report.deniedBy && { inboundDeniedBy: into.report.deniedBy }),
-    ...(out && { outbound: explainOutbound(out, relevant) }),
+    ...(out && { outbound: explainOutbound(out, leaving) }),
   };
   if (isAllowed) return { ...common, ...concludeAllowed(paths, into, out) };
   const denying = [out, into].filter((each) => each?.report.allowed === EMPTY);

@@ -16,6 +16,10 @@ describe("unmatchedText", () => {
     expect(unmatchedText(selector, WORKLOADS)).toContain(`matches no workload now: ${reason}`);
   });
 
+  it("says when no workload has a label", () => {
+    expect(unmatchedText({ role: ["web"] }, [{ labels: {} }])).toMatch(/no workload has a label$/);
+  });
+
   it("says when there is no workload at all", () => {
     expect(unmatchedText({ role: ["web"] }, [])).toBe(
       "role=web matches no workload now: the registry is empty",

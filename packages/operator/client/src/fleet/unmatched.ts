@@ -22,6 +22,7 @@ export function unmatchedText(selector: SelectorSpec, workloads: readonly Labell
     const held = new Set(labelled.flatMap(({ labels }) => labels[key] ?? []));
     if (held.size === 0) {
       const keys = new Set(workloads.flatMap(({ labels }) => Object.keys(labels)));
+      if (keys.size === 0) return `${what}: no workload has a label`;
       return `${what}: none has the label ${key}; existing labels: ${listed(keys)}`;
     }
     if (operator === "in" && !values.some((value) => held.has(value))) {

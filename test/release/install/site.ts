@@ -77,7 +77,7 @@ export class Site implements AsyncDisposable {
     const script = `${documented("install=deb")}\n${REMOVE_PERL_AND_CONNTRACK}`;
     await Promise.all([this.server, this.host].map((each) => each.run(script)));
     await this.server.run(documented("install=init"));
-    await this.server.run(documented("install=start"));
+    expect(await this.server.run(documented("install=start"))).toMatch(/^(Created symlink.*\n)+$/);
   }
 
   /** Creates a join token on the server and copies it to the host. */

@@ -103,7 +103,7 @@ function controlPlaneUnit({ directory, controlPlane }: UnitPaths): string {
   const keys = SERVICE_NAMES.map((name) => `keys/${name}`);
   return `[Unit]
 Description=Ringwall control plane
-Wants=${NATS}.service
+Wants=${NATS}.service ${BACKUP}.service
 After=${NATS}.service
 
 [Service]
@@ -146,7 +146,7 @@ StateDirectoryMode=0700
 
 ${nodeSandbox(mounts)}
 [Install]
-WantedBy=${CONTROL_PLANE}.service
+WantedBy=multi-user.target
 `;
 }
 

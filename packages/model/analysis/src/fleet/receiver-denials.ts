@@ -28,6 +28,10 @@ export function withReceiverDenials(question: Question, decide: Decide): Connect
   if (host === undefined || destination === "" || !hasNamedDenials(configuration)) return verdict;
   if (!canPass(verdict) && (verdict.deniedBy?.rule || verdict.deniedBy?.end === "source"))
     return verdict;
+  // The guest's host drops only the calls to the receiver's registered addresses.
+  const report = fleet.guests.get(destination);
+  if (report?.isAbsent) return verdict;
+  const mayBeUnlisted = report?.hasOtherAddresses && question.to === destination;
   const ends = [source, destination].flatMap((id) => fleet.find(id));
   const denials = new NamedDenials(
     configuration,
@@ -65,7 +69,8 @@ export function withReceiverDenials(question: Question, decide: Decide): Connect
     gaps: [],
     notes: [droppedText(host, source)],
   };
-  return canPass(verdict) ? gaps.reduce(withGap, denied) : denied;
+  const all = mayBeUnlisted && report.problem ? [...gaps, report.problem] : gaps;
+  return canPass(verdict) ? all.reduce(withGap, denied) : denied;
 }
 
 /** A source calls the addresses of its own IP versions, or the others if there are none. */

@@ -78,7 +78,7 @@ kernelSuite("a peer of every pod", () => {
 
     const call = { protocol: "tcp", address: db.addresses[0], port: PORT } as const;
     const policyOf = async (workload: string) => {
-      const options = { timeoutMs: 10_000 };
+      const options = { timeoutMs: POLL.timeout };
       return (await api(plane.bus).call("policy.get", { workload }, options)).policy;
     };
     const peers = async () => (await policyOf("pay_db"))?.inboundRules[0]?.peerCidrs;

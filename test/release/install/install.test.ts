@@ -217,7 +217,8 @@ describe.skipIf(missingPrerequisites().length > 0)("host packages under systemd"
     await server.run("ringwall mode host-1 simulation\nringwall mode host-1 enforced");
     await site.expectEnforced();
     await host.run("apt purge ringwall-agent; nft flush ruleset");
-    await server.run("ringwall agent revoke host-1");
+    // web-1 is enforced and has no agent now, so a wait could end with exit code 7.
+    await server.run("ringwall agent revoke host-1 --no-wait");
   });
 
   it("the .deb upgrades the one without a runtime, whose agent then joins from agent.env", async () => {

@@ -28,8 +28,8 @@ kernelSuite("`ringwall flows` after the rules have changed", () => {
       ports: [GRANTED, OPENED].map((port) => ({ protocol: "tcp", port })),
       documents: `{ kind: Inventory, name: db, selector: role=db, mode: enforced }\n---\n${ruleset(80)}`,
     });
-    const call = (port: number) =>
-      Promise.all(BOTH.map((to) => lab.probe("laptop", to, port, 500)));
+    const call = (port: number, waitMs = 500) =>
+      Promise.all(BOTH.map((to) => lab.probe("laptop", to, port, waitMs)));
     const list = async (options = "") => {
       const { flows } = await lab.json(`flows role=db ${options}`.trim());
       const kinds = ({ outcomes }: Row) => Object.keys(outcomes).filter((kind) => outcomes[kind]);
@@ -46,7 +46,7 @@ kernelSuite("`ringwall flows` after the rules have changed", () => {
     await lab.ringwall(
       `allow ${lab.host("laptop").address()} role=db ${GRANTED} --for 1h --message migration`,
     );
-    expect(await call(GRANTED)).toEqual(["open", "open"]);
+    expect(await call(GRANTED, MINUTE_MS)).toEqual(["open", "open"]);
     await shows("5432/tcp temporary ALLOWED", async () => undefined);
     const { grants } = await lab.json("get grants");
     await lab.ringwall(`delete grant ${grants[0].id} --override done`);

@@ -213,7 +213,7 @@ export const MUTATIONS: readonly RuleMutation[] = [
     "guest-to-host",
     "a guest's outbound rules skip traffic to its host",
     "packages/host/guest-tables/src/table/fixed-chains.ts",
-    'guestChain("to_host", dispatchRules("outbound", bridges, checks("to_host"), rescue))',
+    'guestChain("to_host", dispatchRules("outbound", bridges, checks("to_host"), toHost))',
     'guestChain("to_host", [])',
   ),
   mutation(

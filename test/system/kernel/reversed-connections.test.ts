@@ -159,6 +159,25 @@ kernelSuite("connections that conntrack has reversed", () => {
     await expectStreams(kept, [...cut, ...ofGuest]);
   });
 
+  it.each([
+    ["idle", "outbound rules"],
+    ["busy", "outbound rules"],
+    ["idle", "quarantine"],
+  ])("a host resets its own guest's %s call, which the guest's %s also stop", async (kind, by) => {
+    startAgent({ cutEstablished: true, sockets: () => socketsOf(lab.netns("node")) });
+    const cut = await open(tcp("routed1", "node", 123));
+    await enforce(policy(SERVE_ALL));
+    if (kind === "busy") await expectStreams(cut);
+    const closed = policy(SERVE, CLOSE_OUTBOUND);
+    const routed1 = by === "quarantine" ? quarantined(closed, "routed1") : closed;
+    await Promise.all([enforceGuests({ routed1 }), enforce(policy(SERVE))]);
+    await Promise.all([host.settle(), guests.settle()]);
+    expect([...host.deferred, ...guests.deferred].flatMap(({ pending }) => pending ?? [])).toEqual(
+      [],
+    );
+    expect(await lab.sh("node", "ss -Htn state established sport = 123")).toBe("");
+  });
+
   describe("a host", () => {
     it.each(["busy", "idle", "flushed"])(
       "keeps only the %s streams that its inbound rules allow",

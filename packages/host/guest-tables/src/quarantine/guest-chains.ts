@@ -30,6 +30,7 @@ import {
 import { RuleAction } from "@ringwall/wire";
 import type { GuestTable } from "../guest-backend.ts";
 import { boundMatch, checkAddress, GUEST_SETS } from "../table/bindings.ts";
+import { passLoopback } from "../table/fixed-chains.ts";
 
 /** The addresses of the guests that deny the same peers. Most guests of a host do. */
 interface Group extends DeniedPeers {
@@ -68,11 +69,12 @@ export function guestQuarantine(
       ...spare("the host itself", fromHost),
       toCut,
     ]),
-    chainAfter("quarantine", GUEST_HOOKS.inbound, groups),
+    chainAfter("quarantine", GUEST_HOOKS.inbound, groups, passLoopback("oif")),
     chainAfter(
       "quarantine_to_host",
       GUEST_HOOKS.to_host,
       groups.filter(({ direction }) => direction === "outbound"),
+      passLoopback("iif"),
     ),
   ];
   return { addressSets: groups.flatMap((group) => [...guestSets(group), ...group.sets]), chains };
@@ -114,8 +116,10 @@ function chainAfter(
   name: string,
   after: { readonly hook: string; readonly priority: number },
   groups: readonly Group[],
+  first: string,
 ): Chain {
-  return baseChain(name, { ...after, priority: after.priority + 1 }, groups.flatMap(groupRules));
+  const rules = [first, ...groups.flatMap(groupRules)];
+  return baseChain(name, { ...after, priority: after.priority + 1 }, rules);
 }
 
 function groupRules(group: Group): string[] {

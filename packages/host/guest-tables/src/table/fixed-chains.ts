@@ -68,6 +68,11 @@ const WITHOUT_POLICY = {
 /** The base chain whose rules have comments only in an enforcing table. A starting agent tells the tables apart by that. */
 export const SOURCES_CHAIN = "sources";
 
+/** The probes and resets with which the host ends a guest's call to it have that guest's address. */
+export function passLoopback(device: "iif" | "oif"): string {
+  return `${device} "lo" accept comment "the host itself"`;
+}
+
 /** Returns the name of the chain for a guest that has no policy yet. */
 export function waitingChain(direction: Direction, state: "open" | "closed" | "arriving"): string {
   return state === "open" ? "unfiltered" : `${state}_${direction}`;
@@ -95,6 +100,7 @@ export function fixedChains(
     ...tunnelRules(sources, base),
   ];
   const rescue = rescueRules(perimeter);
+  const toHost = [passLoopback("iif"), ...rescue];
   return [
     ...(perimeter.isEnforcing ? sourceChains(perimeter, bindings) : []),
     regularChain("unfiltered", ['accept comment "no policy yet"']),
@@ -126,7 +132,7 @@ export function fixedChains(
     ]),
     ...(perimeter.ipvs ? [guestChain("services", serviceRules(perimeter.ipvs.ownAddresses))] : []),
     ...(rescue.length > 0 ? [outsideChain(perimeter)] : []),
-    guestChain("to_host", dispatchRules("outbound", bridges, checks("to_host"), rescue)),
+    guestChain("to_host", dispatchRules("outbound", bridges, checks("to_host"), toHost)),
     guestChain("from_host", fromHostRules(perimeter)),
     guestChain(SOURCES_CHAIN, [
       LABEL_BEFORE_NAT,

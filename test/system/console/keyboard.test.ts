@@ -138,7 +138,9 @@ describe.skipIf(NO_BROWSER !== "")("the console by keyboard alone", () => {
     expect(before).toBeGreaterThan(0);
     await press("Enter");
     await page.locator(".versions").waitFor();
-    expect(await page.title()).toBe("web-2 · Workloads · prod · Ringwall");
+    await expect
+      .poll(() => page.title(), { timeout: 30_000 })
+      .toBe("web-2 · Workloads · prod · Ringwall");
     if (way === "Back") await page.goBack();
     else await press("Escape");
     await page.locator("tr:focus", { hasText: "web-2" }).waitFor();

@@ -278,7 +278,7 @@ describe.skipIf(NO_BROWSER !== "")("the console", () => {
     await openScreen(page, "changes");
     await page.getByText(reason).first().waitFor();
     expect(await page.locator("main img, main b:not(.sign)").count()).toBe(0);
-    expect(await page.title()).toBe("Changes · Ringwall");
+    await expect.poll(() => page.title(), { timeout: LIVE_MS }).toBe("Changes · prod · Ringwall");
   });
 
   it("logs no browser errors", { tags: "core" }, () => {

@@ -13,6 +13,7 @@ import type { GuestTable } from "../guest-backend.ts";
 import type { Bindings } from "./bindings.ts";
 import { resolverRules } from "./bridge-rules.ts";
 import type { EngineBridges } from "./engine-bridges.ts";
+import { passLoopback } from "./fixed-chains.ts";
 import { PROXY_DENIED_CHAIN, proxiedCalls } from "./proxied-calls.ts";
 import {
   type EnginePort,
@@ -77,7 +78,7 @@ export function containerParts(
       // A call that DNAT leads to a container never comes here. docker-proxy takes all others, and
       // connects again as the host, which no guest's rules deny.
       baseChain("container_input", GUEST_HOOKS.container_input, [
-        'iif "lo" accept comment "the host itself"',
+        passLoopback("iif"),
         'ct direction reply accept comment "reply"',
         ...(ownEndpoints.length > 0 ? mappedRules : []),
         ...resolverRules(bridges),

@@ -68,7 +68,7 @@ const WITHOUT_POLICY = {
 /** The base chain whose rules have comments only in an enforcing table. A starting agent tells the tables apart by that. */
 export const SOURCES_CHAIN = "sources";
 
-/** The probes and resets with which the host ends a guest's call to it have that guest's address. */
+/** Passes the host's packets to itself. Its resets for a guest's call carry that guest's address. */
 export function passLoopback(device: "iif" | "oif"): string {
   return `${device} "lo" accept comment "the host itself"`;
 }

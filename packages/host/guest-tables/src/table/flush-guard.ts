@@ -27,7 +27,7 @@ import { guestQuarantine } from "../quarantine/guest-chains.ts";
 import { boundMatch, checkAddress, GUEST_SETS } from "./bindings.ts";
 import { resolverRules, unlistedRules } from "./bridge-rules.ts";
 import { type CompiledTable, isClosed } from "./compile-table.ts";
-import { GUEST_FIELD, outsideChain, rescueRules } from "./fixed-chains.ts";
+import { GUEST_FIELD, outsideChain, passLoopback, rescueRules } from "./fixed-chains.ts";
 import type { Perimeter } from "./perimeter.ts";
 import { enginePorts, proxyMatches } from "./published-ports.ts";
 
@@ -86,7 +86,7 @@ function inputChains({ perimeter, source, bindings }: CompiledTable): Chain[] {
     ...(toResolvers.length > 0 ? [beforeHost] : []),
     baseChain("input", INPUT, [
       ...passLabelled(MET_LABELS.outbound.match),
-      'iif "lo" accept comment "the host itself"',
+      passLoopback("iif"),
       ...toResolvers,
       // A flush also removes Docker's NAT, and docker-proxy would connect to the container as the host.
       ...proxyMatches(published).map((match) => `${match} counter drop comment "docker-proxy"`),

@@ -22,6 +22,7 @@ import { Protocol, parseProtocol, RuleAction, RuleDirection } from "@ringwall/wi
 import type { GuestTable } from "../guest-backend.ts";
 import type { GuestBody } from "../guest-body.ts";
 import { guestRules } from "./body-rules.ts";
+import { passLoopback } from "./fixed-chains.ts";
 import { type EnginePort, proxyMatches } from "./published-ports.ts";
 import type { MatchedSets } from "./shared-sets.ts";
 
@@ -81,7 +82,7 @@ export function proxiedCalls(
     chains: [
       ...groups.flatMap(([, [first]]) => first?.chains ?? []),
       baseChain("proxy_input", GUEST_HOOKS.proxy_input, [
-        'iif "lo" accept comment "the host itself"',
+        passLoopback("iif"),
         'ct direction reply accept comment "reply"',
         resolver,
         ...dispatch("callee"),
@@ -91,7 +92,7 @@ export function proxiedCalls(
       // Otherwise a quarantined container could go on sending through the proxy.
       baseChain("proxy_output", GUEST_HOOKS.proxy_output, [
         'ct direction original accept comment "no reply"',
-        'oif "lo" accept comment "the host itself"',
+        passLoopback("oif"),
         resolver,
         ...dispatch("replier"),
       ]),

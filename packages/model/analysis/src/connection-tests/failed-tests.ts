@@ -2,7 +2,7 @@ import { packetCidr } from "@ringwall/addresses";
 import type { Configuration, ConnectionTestSpec, WorkloadSpec } from "@ringwall/policy";
 import { append, parseTestTarget } from "@ringwall/policy";
 import { memoize, type Protocol, RuleDirection } from "@ringwall/wire";
-import type { Callers, PrefixPart } from "../connections/address-classes.ts";
+import { type Callers, type PrefixPart, privateRoutesOf } from "../connections/address-classes.ts";
 import { type BitSet, bitSet, EMPTY, memberTest } from "../connections/bit-set.ts";
 import { ComparedFleet } from "../connections/compared-fleet.ts";
 import { ANY_PATTERN } from "../connections/conditions.ts";
@@ -132,6 +132,9 @@ class TestEvaluator {
       ],
       protocols: [...new Set([...ranges.flat(), ...published].map(({ protocol }) => protocol))],
       bySite: sites.size > 0,
+      former: workloads.flatMap((spec, holder) =>
+        sites.has(spec.id) ? privateRoutesOf(spec).map((route) => ({ route, holder })) : [],
+      ),
       exemptions: model.exemptions,
     });
     this.#parties = new TestParties(this.#fleet, workloads, model);
@@ -174,8 +177,11 @@ class TestEvaluator {
       const hadAny = then !== undefined && destinationsOf(then).length > 0;
       return [{ part: { kind: "to" }, isNew: isAlone || hadAny }];
     }
-    const named = (some: readonly Destination[], check: Check) =>
-      this.#sites.withOwnCopies(parties.named(test.to, some, check.mustPass), check);
+    const named = (some: readonly Destination[], check: Check) => {
+      const all = parties.named(test.to, some, check.mustPass);
+      if (check.mustPass) return this.#sites.withOwnCopies(all, check);
+      return isAddressParty(test.to) ? all : this.#sites.withBridges(all);
+    };
     const profiles = new Set(then && parties.profiles(then.rules, test.to));
     const sideBefore = ({ profile = -1 }: Destination) =>
       isAddressParty(test.to) || profiles.has(profile) ? then : undefined;

@@ -8,7 +8,7 @@ import {
 } from "@ringwall/policy";
 import { compareRules, decide } from "@ringwall/rendered/decide";
 import { RuleAction, RuleDirection, RuleTier } from "@ringwall/wire";
-import { hostRoute, routesOf } from "../connections/address-classes.ts";
+import { hostRoute, privateRoutesOf, routesOf } from "../connections/address-classes.ts";
 import { type BitSet, bitSet, EMPTY, memberTest } from "../connections/bit-set.ts";
 import type { ComparedFleet } from "../connections/compared-fleet.ts";
 import { ANY_PATTERN } from "../connections/conditions.ts";
@@ -49,6 +49,8 @@ export class SiteReach {
   readonly #callersOn = new Map<string, BitSet>();
   readonly #sockets = new Map<string, readonly Socket[]>();
   readonly #profiles = new Map<string, number>();
+  /** For each host with local addresses, the classes of its private bridges' addresses, by route. */
+  readonly #bridges = new Map<string, ReadonlyMap<string, readonly number[]>>();
 
   constructor(fleet: ComparedFleet, workloads: readonly WorkloadSpec[], model: FleetModel) {
     const { classes, profileOf } = fleet;
@@ -67,6 +69,13 @@ export class SiteReach {
       );
       const local = this.#localOn.get(site) ?? EMPTY;
       this.#callersOn.set(site, local | bitSet(classesOf(visible), classes.size));
+      const profile = this.#profiles.get(site) ?? 0;
+      const bridges = new Map(
+        members
+          .flatMap(([, spec]) => (local === EMPTY ? [] : privateRoutesOf(spec)))
+          .map((route) => [route, classes.ofFormer(route, profile)]),
+      );
+      this.#bridges.set(site, bridges);
       const sockets = model.socketsOn(site).flatMap((socket) => {
         const assigned = model
           .find(socket.container)
@@ -75,7 +84,8 @@ export class SiteReach {
         const itself = classes.localGuestsIn(own).join() === socket.container ? own : EMPTY;
         const isLocal = model.find(socket.container).some(({ local }) => local);
         const routes = socket.bridgeRoute ? [socket.bridgeRoute] : socket.routes;
-        return classesOf(routes).map((member) => ({ ...socket, member, itself, isLocal }));
+        const found = bridges.get(socket.bridgeRoute ?? "") ?? classesOf(routes);
+        return found.map((member) => ({ ...socket, member, itself, isLocal }));
       });
       this.#sockets.set(site, sockets);
     }
@@ -91,11 +101,8 @@ export class SiteReach {
    * For a check that must pass, spares the callers that have a destination on their own host from
    * reaching other hosts' containers that do not publish the port. Each copy of a stack calls its own.
    */
-  withOwnCopies(
-    destinations: readonly Destination[],
-    { mustPass, ranges }: Check,
-  ): readonly Destination[] {
-    if (!mustPass || this.#local === EMPTY) return destinations;
+  withOwnCopies(destinations: readonly Destination[], { ranges }: Check): readonly Destination[] {
+    if (this.#local === EMPTY) return destinations;
     const callersAt = (spec: WorkloadSpec) => this.#callersOn.get(siteOf(spec)) ?? EMPTY;
     const served = destinations
       .flatMap(({ workloads }) => workloads.filter(isContainer))
@@ -108,6 +115,20 @@ export class SiteReach {
       );
       return isPublished ? destination : { ...destination, ignored: served & ~callersAt(called) };
     });
+  }
+
+  /** For a denial, adds the addresses of a host's private bridges, at which its own guests can call it. */
+  withBridges(destinations: readonly Destination[]): readonly Destination[] {
+    const { classes } = this.#fleet;
+    const byAddress = destinations.filter(({ endpoint }) => endpoint !== undefined);
+    const hosts = new Map(byAddress.map((each) => [each.workloads[0]?.id ?? "", each]));
+    const atBridges = [...hosts].flatMap(([host, destination]) =>
+      [...(this.#bridges.get(host)?.values() ?? [])].flat().map((member) => {
+        const callers = (this.#callersOn.get(host) ?? EMPTY) & classes.familyOf(member);
+        return { ...destination, endpoint: { member, callers } };
+      }),
+    );
+    return [...destinations, ...atBridges];
   }
 
   /** Returns the connections that reach a destination, with those through published ports. */

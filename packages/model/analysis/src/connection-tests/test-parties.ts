@@ -7,6 +7,7 @@ import {
   bareAddress,
   isLocalRoute,
   lastRoutesOf,
+  privateRoutesOf,
   routesOf,
 } from "../connections/address-classes.ts";
 import { type BitSet, bitSet, EMPTY, membersOf, memberTest } from "../connections/bit-set.ts";
@@ -86,20 +87,28 @@ export class TestParties {
     const { workloads = {}, workload, cidr, outside } = party;
     if (outside === true) return this.#outside;
     if (party.domain !== undefined) return this.#fleet.typicalAddresses;
-    if (cidr !== undefined) return peers.inPrefix(cidr);
+    if (cidr !== undefined) return peers.inPrefix(cidr) & classes.current;
     // A selector's peers lack the nodes that stand for its host-network pods.
     const isNamed = workload !== undefined;
     return this.members(side, party)
       .filter((at) => isNamed || this.#owners[at] !== at)
       .flatMap((at) => this.#workloads[this.#owners[at] ?? at] ?? [])
-      .flatMap((spec) =>
-        routesOf(spec).map((route) =>
-          isLocalRoute(spec, route)
-            ? bitSet(classes.ofAssigned(spec, route), classes.size)
-            : peers.inPrefix(route),
-        ),
-      )
-      .reduce((set, each) => set | each, isNamed ? EMPTY : peers.selected(workloads));
+      .reduce(
+        (set, spec) => set | this.#addressesOf(spec, privateRoutesOf(spec)),
+        isNamed ? EMPTY : peers.selected(workloads) & classes.current,
+      );
+  }
+
+  #addressesOf(spec: WorkloadSpec, except: readonly string[] = []): BitSet {
+    const { classes, after } = this.#fleet;
+    const sets = routesOf(spec)
+      .filter((route) => !except.includes(route))
+      .map((route) =>
+        isLocalRoute(spec, route)
+          ? bitSet(classes.ofAssigned(spec, route), classes.size)
+          : after.peers.inPrefix(route),
+      );
+    return sets.reduce((set, each) => set | each, EMPTY) & classes.current;
   }
 
   /** Returns the last addresses of a party's expired workloads, unless another has taken them. */
@@ -226,7 +235,8 @@ export class TestParties {
       JSON.stringify([hostOf(workload), isApart(workload) && workload.id]),
     );
     return Array.from(groups.values(), (workloads) => {
-      const peers = this.addresses(this.#fleet.after, { workload: hostOf(workloads[0]) });
+      const host = this.#workloads[this.#positions.get(hostOf(workloads[0])) ?? -1];
+      const peers = host === undefined ? EMPTY : this.#addressesOf(host);
       const fromHost =
         peers === EMPTY ? [] : this.#fleet.everything.map((all) => ({ ...all, peers }));
       return { profile, workloads, endpoint, open: [], fromHost };

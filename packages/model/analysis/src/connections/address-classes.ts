@@ -1,6 +1,6 @@
 import { isIpv6, packetCidr } from "@ringwall/addresses";
 import type { WorkloadSpec } from "@ringwall/policy";
-import { append, isCidr, isLocalAddress, siteOf } from "@ringwall/policy";
+import { append, isCidr, isLocalAddress, privateAddresses, siteOf } from "@ringwall/policy";
 import { type BitSet, bitSet, membersOf } from "./bit-set.ts";
 
 /** A prefix minus some prefixes nested in it. */
@@ -76,6 +76,8 @@ export class AddressClasses {
   readonly size: number;
   /** Every address. */
   readonly all: BitSet;
+  /** The same, without the classes that only `former` addresses have. */
+  readonly current: BitSet;
 
   /**
    * `former` lists addresses that their workloads have since lost. Each gets a class, returned by
@@ -119,6 +121,7 @@ export class AddressClasses {
       found.guests.push(...(guests.get(key) ?? []));
       if (bySite) append(this.#ofSite, site, place);
     }
+    const currentCount = this.#assigned.length;
     for (const { route, profile } of former) {
       this.#classOf(this.#longestMatch(route, ABOVE_MAX_LENGTH), [profile]);
     }
@@ -139,6 +142,7 @@ export class AddressClasses {
     }
     this.size = this.#unassigned.size + this.#assigned.length;
     this.all = (1n << BigInt(this.size)) - 1n;
+    this.current = (1n << BigInt(this.#unassigned.size + currentCount)) - 1n;
   }
 
   /** Returns the addresses of all workloads with one of these profiles. */
@@ -268,7 +272,8 @@ export class AddressClasses {
       partOf[at] = isNow ? (wasIn ? outer : at) : undefined;
     }
     const isWhole = this.#assigned.every(
-      ({ node }, at) => members.has(this.#unassigned.size + at) === isIn[node],
+      ({ node, addresses }, at) =>
+        addresses.length === 0 || members.has(this.#unassigned.size + at) === isIn[node],
     );
     return {
       prefixes: [...parts.values()],
@@ -354,6 +359,11 @@ export function routesOf(workload: WorkloadSpec): string[] {
 /** Returns the host routes of a workload's last registered addresses, even if it has expired. */
 export function lastRoutesOf({ addresses }: WorkloadSpec): string[] {
   return addresses.flatMap((address) => hostRoute(address) ?? []);
+}
+
+/** Returns the host routes of a host's private bridges, which only its own guests see. */
+export function privateRoutesOf(workload: WorkloadSpec): string[] {
+  return privateAddresses(workload).flatMap((address) => hostRoute(address) ?? []);
 }
 
 /** True if a host route is that of one of a workload's local addresses. */

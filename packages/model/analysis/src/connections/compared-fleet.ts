@@ -45,7 +45,10 @@ interface AnalysisOptions {
   readonly selectors?: readonly SelectorSpec[];
   readonly prefixes?: readonly string[];
   readonly protocols?: readonly Protocol[];
-  /** Host routes that a workload (`holder` is its index) has since lost. See `AddressClasses`. */
+  /**
+   * Host routes that stand for a workload (`holder` is its index) although it does not hold them: it has
+   * lost them, or only its guests see them. See `AddressClasses`.
+   */
   readonly former?: readonly { readonly route: string; readonly holder: number }[];
   /** Tells the local addresses of different hosts apart. */
   readonly bySite?: boolean;

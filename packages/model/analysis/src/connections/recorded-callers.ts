@@ -1,6 +1,6 @@
 /** Finds the remote ends of recorded flows in today's fleet. */
-import { type Configuration, privateAddresses, type WorkloadSpec } from "@ringwall/policy";
-import { hostRoute, routesOf } from "./address-classes.ts";
+import type { Configuration, WorkloadSpec } from "@ringwall/policy";
+import { hostRoute, privateRoutesOf, routesOf } from "./address-classes.ts";
 import { ComparedFleet } from "./compared-fleet.ts";
 import type { FleetExemptions } from "./exemption-rules.ts";
 
@@ -48,7 +48,7 @@ export function placeCallers(
   const holderIndexes = callers.map(({ holders }) => holders.map(indexOf));
   // A guest's call to its host's bridge is decided like one to that host's other addresses.
   const routes = workloads.map((spec) => {
-    const hidden = privateAddresses(spec).map(hostRoute);
+    const hidden = privateRoutesOf(spec);
     return routesOf(spec).filter((route) => !hidden.includes(route));
   });
   const former = callers.flatMap(({ source }, at) =>

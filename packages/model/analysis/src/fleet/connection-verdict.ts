@@ -5,6 +5,7 @@ import { percentText } from "../routes/route-warnings.ts";
 import { withClusterSources } from "./cluster-sources.ts";
 import { verdictOfEnds } from "./end-verdict.ts";
 import type { FleetModel } from "./fleet-model.ts";
+import { withHostBridges } from "./host-bridges.ts";
 import { withNameGaps } from "./name-gaps.ts";
 import { withOtherFirewalls } from "./other-firewalls.ts";
 import { withPublishedPorts } from "./published-ports.ts";
@@ -29,6 +30,7 @@ import {
  */
 const STAGES: readonly ((question: Question, next: Decide) => ConnectionVerdict)[] = [
   withPublishedPorts,
+  withHostBridges,
   withNameGaps,
   withUnknownAddresses,
   withClusterSources,

@@ -256,7 +256,7 @@ describe("connection tests", () => {
         ["db-b", 5432],
         ["a", 8080],
       ] as const;
-      for (const from of ["office", "web-a", "api-a", "db-b", "api-b"]) {
+      for (const from of ["office", "b", "web-a", "api-a", "db-b", "api-b"]) {
         for (const [to, port] of targets.filter(([id]) => ![id, `api-${id}`].includes(from))) {
           const { allowed } = verdict(from, to, port);
           const holds = (list: string) => failures(from, to, `${list}: [${port}/tcp]`).length === 0;
@@ -289,6 +289,43 @@ describe("connection tests", () => {
     expect(verdict(from, to, port).allowed).toBe(isOpen);
     expect(failures(from, to, `denied: [${port}/tcp]`).length > 0).toBe(isOpen);
     expect(failures(from, to, `allowed: [${port}/tcp]`).length === 0).toBe(isOpen);
+  });
+
+  it.each([
+    ["a port that is published there", 8080, "{ workloads: is=docker }", true],
+    ["a port that is published there", 8080, "{ cidr: 172.16.0.0/12 }", true],
+    ["a port that is published there", 8080, "{ cidr: 10.0.0.0/8 }", false],
+    ["the host's own port", 9100, "{ cidr: 172.16.0.0/12 }", true],
+    ["the host's own port", 9100, "{ cidr: 192.0.2.0/24 }", false],
+  ])(
+    "try a guest's call at its bridge to %s (%i), under a rule for %s",
+    (_what, port, peer, isOpen) => {
+      const rules = `---
+kind: Ruleset
+name: egress
+scope: compose/service=web
+outbound: [{ peers: [${peer}], entries: [tcp/${port}] }]
+---
+kind: Ruleset
+name: metrics
+scope: is=docker
+rules: [{ peers: [{ workloads: compose/service=web }], entries: [tcp/9100] }]
+`;
+      const { verdict, failures } = setUp(rules, "", publishing(["172.18.0.1", 8080]));
+      expect(verdict("web-b", "b", port).allowed).toBe(isOpen);
+      expect(failures("web-b", "b", `denied: [${port}/tcp]`)).toEqual(
+        isOpen ? [expect.stringContaining(`${port}/tcp passes from web-b to b`)] : [],
+      );
+    },
+  );
+
+  it("do not take a private bridge's address for a caller of other hosts", () => {
+    const { failures } = setUp();
+    for (const from of ["is=docker", "172.18.0.1/32"])
+      expect(failures(from, "office", "denied: [80/tcp]")).toEqual([]);
+    expect(failures("a", "b", "allowed: [8080/tcp]")).toEqual([]);
+    expect(failures("a", "db-b", "denied: [5432/tcp]")).toEqual([]);
+    expect(failures("a", "db-a", "allowed: [5432/tcp]")).toEqual([]);
   });
 
   it("follow calls through docker-proxy", () => {

@@ -24,6 +24,8 @@ describe("a renderer that is killed during a rebuild", { timeout: 480_000 }, () 
     const versions = await watchVersions(bus);
     expect(await versions.reached(await plane.commit(80))).toBe(WORKLOADS);
     await plane.killRenderer();
+    // With its log, the next renderer would store only what differs from VERSIONS.
+    await bus.jsm.streams.purge(stream);
 
     // The proxy lets only the first part of the full batch through.
     const proxy = await FaultyProxy.start(Number(new URL(nats.url).port));

@@ -25,7 +25,7 @@ if (process.argv.includes("--help")) {
       SMALL_RECORDS,
       READ_ONCE,
       SHORT_MARKERS,
-      ...(options.seed >= FIRST_RETURN_SEED ? SHORT_TOMBSTONES : []),
+      ...(options.seeds.every((seed) => seed >= FIRST_RETURN_SEED) ? SHORT_TOMBSTONES : []),
       ...(options.mutation?.patches ?? []),
     ]);
     simulateHosts();

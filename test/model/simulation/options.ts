@@ -4,8 +4,7 @@ import { MUTATIONS } from "./mutations/mutations.ts";
 
 /** Command-line options of the simulator. */
 export interface Options {
-  readonly seed: number;
-  readonly seeds: number;
+  readonly seeds: readonly number[];
   readonly steps: number;
   readonly partitions: number;
   /** If true, omits cluster faults: lagging replicas and streams without a leader. */
@@ -27,14 +26,15 @@ export interface Options {
 /** Text of `--help`. */
 export const HELP = `Simulates a whole control plane under faults and checks its invariants.
 
-  --seed S          first seed; default 1; from 1000000000 on, with deny, pass and outbound rules;
+  --seed S          first seed, or several with commas; default 1;
+                    from 1000000000 on, with deny, pass and outbound rules;
                     from 2000000000 on, also with pods and other guests;
                     from 2050000000 to 2099999999, also with wide sets;
                     from 2100000000 on, also with outages that outlast a removal marker;
                     from 2120000000 on, also with workloads that are forgotten and return;
                     from 2130000000 on, also with restarts from old and damaged snapshots;
                     from 2140000000 on, with steps of the server's clock instead of those three
-  --seeds K         how many seeds; default 1
+  --seeds K         how many seeds from each first one; default 1
   --steps N         steps of the schedule: an operation or a fault, then some time; default 500
   --partitions P    partitions of REGISTRY; default 4, outside it is 64
   --single-server   leaves out the faults of a NATS cluster
@@ -75,9 +75,10 @@ export function readOptions(argv: readonly string[]): Options {
     const known = MUTATIONS.map(({ name }) => name).join(", ");
     throw new RangeError(`--mutation "${values.mutation}" is none of ${known}`);
   }
+  const length = whole("seeds", values.seeds, 1, 1_000_000);
+  const firsts = values.seed.split(",").map((text) => whole("seed", text, 0, 2 ** 31));
   return {
-    seed: whole("seed", values.seed, 0, 2 ** 31),
-    seeds: whole("seeds", values.seeds, 1, 1_000_000),
+    seeds: firsts.flatMap((first) => Array.from({ length }, (_, index) => first + index)),
     steps: whole("steps", values.steps, 1, 100_000),
     partitions: whole("partitions", values.partitions, 1, 64),
     workers: whole("workers", values.workers, 1, 64),

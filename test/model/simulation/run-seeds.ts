@@ -23,7 +23,7 @@ export interface Tally {
   violations: { readonly seed: number; readonly invariant: string; readonly detail: string }[];
 }
 
-/** Simulates a range of seeds in this process. Returns the exit code. */
+/** Simulates the seeds in this process. Returns the exit code. */
 export async function runSeeds(options: Options): Promise<number> {
   const tally: Tally = {
     passed: 0,
@@ -37,7 +37,7 @@ export async function runSeeds(options: Options): Promise<number> {
     violations: [],
   };
   const beganMs = performance.now();
-  for (let seed = options.seed; seed < options.seed + options.seeds; seed += 1) {
+  for (const seed of options.seeds) {
     if (performance.now() - beganMs > options.limitMs) break;
     const outcome = await simulate(
       { seed, ...(options.keep === undefined ? {} : { keep: parseSteps(options.keep) }) },

@@ -1,6 +1,7 @@
 import { corpus } from "./corpus.ts";
 import type { Options } from "./options.ts";
 import type { Tally } from "./run-seeds.ts";
+import { FIRST_RETURN_SEED } from "./schedule/returns.ts";
 import { simulateApart } from "./simulation-process.ts";
 
 /**
@@ -13,8 +14,7 @@ const SEEDS_PER_PROCESS = 250;
 const SEEDS_PER_WORD = 100;
 
 interface Job {
-  readonly seed: number;
-  readonly seeds: number;
+  readonly seeds: readonly number[];
   readonly steps: number;
   readonly partitions: number;
   readonly singleServer: boolean;
@@ -26,7 +26,9 @@ export async function runWorkers(options: Options): Promise<number> {
     // The exit handlers that kill the children do not run if a signal ends this process.
     process.once(signal, () => process.exit(1));
   }
-  const jobs = options.corpus ? corpusJobs(options.sample) : rangeJobs(options);
+  const jobs = (options.corpus ? corpusJobs(options.sample) : [options]).flatMap((job) =>
+    split(job, options.workers),
+  );
   const tallies: Tally[] = [];
   const beganMs = performance.now();
   const progress = new Progress(jobs, beganMs, options.verbose);
@@ -57,7 +59,7 @@ class Progress {
   #failed = 0;
 
   constructor(jobs: readonly Job[], beganMs: number, verbose: boolean) {
-    this.seeds = jobs.reduce((sum, job) => sum + job.seeds, 0);
+    this.seeds = jobs.reduce((sum, job) => sum + job.seeds.length, 0);
     this.#beganMs = beganMs;
     this.#verbose = verbose;
   }
@@ -102,36 +104,23 @@ function conclude(tallies: readonly Tally[], progress: Progress, broken: boolean
   return failed === 0 && passed > 0 && !broken ? 0 : 1;
 }
 
-function rangeJobs({ seed, seeds, steps, partitions, singleServer, workers }: Options): Job[] {
-  const jobs: Job[] = [];
-  const most = Math.min(SEEDS_PER_PROCESS, Math.ceil(seeds / workers));
-  for (let done = 0; done < seeds; done += most) {
-    const count = Math.min(most, seeds - done);
-    jobs.push({ seed: seed + done, seeds: count, steps, partitions, singleServer });
-  }
-  return jobs;
+function split(job: Job, workers: number): Job[] {
+  const most = Math.min(SEEDS_PER_PROCESS, Math.ceil(job.seeds.length / workers));
+  return Array.from({ length: Math.ceil(job.seeds.length / most) }, (_, index) => ({
+    ...job,
+    seeds: job.seeds.slice(index * most, (index + 1) * most),
+  }));
 }
 
-/** Groups consecutive seeds of the corpus that have equal settings into jobs of at most 20. */
+/** Groups the corpus's seeds by their settings. Starting a process takes longer than most seeds. */
 function corpusJobs(sample: number): Job[] {
-  const entries = corpus().filter((_, index) => index % sample === 0);
-  const jobs: Job[] = [];
-  for (const { seed, steps, partitions, singleServer } of entries) {
-    const last = jobs.at(-1);
-    const joins =
-      last !== undefined &&
-      last.steps === steps &&
-      last.partitions === partitions &&
-      last.singleServer === singleServer &&
-      last.seed + last.seeds === seed &&
-      last.seeds < 20;
-    if (joins) {
-      jobs[jobs.length - 1] = { ...last, seeds: last.seeds + 1 };
-    } else {
-      jobs.push({ seed, seeds: 1, steps, partitions, singleServer });
-    }
-  }
-  return jobs;
+  const groups = Map.groupBy(
+    corpus().filter((_, index) => index % sample === 0),
+    ({ seed, ...settings }) => JSON.stringify([settings, seed >= FIRST_RETURN_SEED]),
+  );
+  return [...groups.values()].flatMap((entries) =>
+    entries.slice(0, 1).map((first) => ({ ...first, seeds: entries.map(({ seed }) => seed) })),
+  );
 }
 
 /** Runs a job in one process. Returns undefined if the process printed no tally. */
@@ -144,9 +133,7 @@ async function runJob(
   const flags = [
     "--verbose",
     "--seed",
-    job.seed,
-    "--seeds",
-    job.seeds,
+    job.seeds.join(),
     "--steps",
     job.steps,
     "--partitions",

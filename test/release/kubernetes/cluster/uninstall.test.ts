@@ -36,8 +36,10 @@ it("helm uninstall opens present and future pods, and leaves nothing on the node
   await serveGatewayApi();
   const route = { ...flaggerRoute("db", 0), metadata: { namespace: "shop", name: "db" } };
   await apply([route]);
+  const accepted = { type: "Accepted", status: "True", reason: "Accepted", message: "" };
+  const conditions = [{ ...accepted, lastTransitionTime: new Date() }];
   const parents = [
-    { parentRef: route.spec.parentRefs[0], controllerName: CONTROLLER_NAME, conditions: [] },
+    { parentRef: route.spec.parentRefs[0], controllerName: CONTROLLER_NAME, conditions },
   ];
   const target = ["-n", "shop", "httproute/db"];
   await kubectl(

@@ -148,7 +148,7 @@ it.each([20, 200])("the flow guard and connection tests skip the others of %i ru
   const modelled = vi.mocked(profilesOf).mock.calls.map(([, workloads]) => workloads.length);
   expect(modelled).toEqual([2, 2]);
   const names = new Set(compiled.map((each) => each.split(" ")[1]));
-  expect(names).toEqual(new Set(["r5", "k:r5", "r8", "k:r8", "k:default-allow"]));
+  expect(names).toEqual(new Set(["r5", "k:r5"]));
   expect(plane.commit(plane.draft([ruleset(8, tcp("80-81"))], [FOLLOW]))).toEqual(["accepted"]);
   expect(plane.commit(plane.draft([ruleset(8, tcp("81"))]))).toEqual(["test-failed"]);
 });

@@ -48,7 +48,6 @@ describe("on an overlay", { timeout: 600_000 }, () => {
       await remove([own]);
       await converge({ namespaces: ["ringwall"] });
     });
-    await converge({ policies: ["ringwall.own"] });
     const address = await kubectl(
       "get",
       "pod",
@@ -58,10 +57,10 @@ describe("on an overlay", { timeout: 600_000 }, () => {
       "-o",
       "jsonpath={.status.podIP}",
     );
-    expect(await connects(away, address, 4222)).toBe(false);
-    expect(
-      await ringwall("explain", away, "ringwall_nats-0", "4222/tcp", "--expect-verdict", "denied"),
-    ).toContain(tunnel);
+    // The fleet cannot converge, because the policy also ends the connection of that node's agent.
+    await retry(async () => expect(await connects(away, address, 4222)).toBe(false));
+    const question = [away, "ringwall_nats-0", "4222/tcp", "--expect-verdict", "denied"];
+    expect(await retry(() => ringwall("explain", ...question))).toContain(tunnel);
     expect((await doctor())["access to NATS"]).toMatch(
       `warn: denied for ${away} (from ${tunnel}) by cluster:k8s.ringwall.own`,
     );
@@ -253,7 +252,8 @@ describe("on an overlay", { timeout: 600_000 }, () => {
         "-o",
         "jsonpath={..matchFields[*].values[*]}",
       );
-      expect(agents.split(" ").filter((name) => name in labels)).toEqual(["linux"]);
+      // One pod is the agent, and the other installs the boot gate.
+      expect(agents.split(" ").filter((name) => name in labels)).toEqual(["linux", "linux"]);
       expect(await doctor()).toMatchObject({
         nodes: expect.stringMatching(/^fail: no agent has joined from linux,/),
         "nodes left out": "warn: fargate, windows, with 1 unprotected pod: default_open",

@@ -27,10 +27,10 @@ const CLI = program("ringwall");
 /** Churn that is not measured, so that the JIT compiler has seen its code. */
 const WARM_UP_SECONDS = 5;
 const COMMIT_INTERVAL_MS = 1000;
-/** Lets the status pages and checkpoints of the previous step be written. */
-const SETTLE_MS = 10_000;
-/** One period of heartbeats and of status pages. */
-const IDLE_MS = 10_000;
+/** Lets the services finish the work that follows a start, which would otherwise count as idle load. */
+const SETTLE_MS = 60_000;
+/** Three periods of heartbeats and of status pages. */
+const IDLE_MS = 30_000;
 /** Each commit must be checked within the operator's timeout. */
 const FILES_PER_COMMIT = 250;
 const PROGRESS_INTERVAL_MS = 60_000;

@@ -12,6 +12,8 @@ import {
   EARLY_BACKUP_FILE,
   FIXTURES,
   FOLLOWED_FIXTURE,
+  IN_CORE,
+  ONE_LOG_FIXTURE,
   OWNERS_FIXTURE,
   ROUTES_FIXTURE,
   readFollowedRoutes,
@@ -28,6 +30,7 @@ import { KEEP_HISTORY, openFixture } from "./open-fixture.ts";
 
 /** Fixtures, each with a backup of it. */
 const ARCHIVES = [
+  [ONE_LOG_FIXTURE, join(FIXTURES, ONE_LOG_FIXTURE, BACKUP_FILE)],
   [OWNERS_FIXTURE, join(FIXTURES, OWNERS_FIXTURE, BACKUP_FILE)],
   [TEAMS_FIXTURE, join(FIXTURES, TEAMS_FIXTURE, BACKUP_FILE)],
   [FOLLOWED_FIXTURE, join(FIXTURES, FOLLOWED_FIXTURE, BACKUP_FILE)],
@@ -43,7 +46,7 @@ const ARCHIVES = [
 
 for (const [fixture, archive] of ARCHIVES) {
   it(`restores the archive of ${fixture} with its history, labels and versions`, {
-    tags: [OWNERS_FIXTURE, TEAMS_FIXTURE, ROUTES_FIXTURE].includes(fixture) ? "core" : [],
+    tags: IN_CORE.includes(fixture) ? "core" : [],
     timeout: 600_000,
   }, async () => {
     const stateDir = await mkdtemp(join(tmpdir(), "ringwall-stored-"));
@@ -81,6 +84,7 @@ for (const [release, fixture] of [
   ["0.6.2", ROUTES_FIXTURE],
   ["0.7.0", TEAMS_FIXTURE],
   ["0.8.0", OWNERS_FIXTURE],
+  ["0.9.0", ONE_LOG_FIXTURE],
 ] as const) {
   it(`the journals of ${release} bring back the quarantines that its early archive lacks`, {
     tags: release === "0.6.2" ? "core" : [],

@@ -48,6 +48,12 @@ export const REPOS_FOLDER = "repos";
 export const AUTHOR_FOLDER = "sam";
 /** What the container host's agent saved while its disk failed. */
 export const SPARE_FOLDER = `${CONTAINER_HOST}-spare`;
+
+/** The fixture of 0.9.0. It has the same content, with one log each in RENDERED and VERSIONS. */
+export const ONE_LOG_FIXTURE = "format-2-0.9.0";
+
+/** The two newest releases, whose stores and archives the core opens. */
+export const IN_CORE = [OWNERS_FIXTURE, ONE_LOG_FIXTURE];
 /** The one pod with a wide set that a report has. The others have the same policy. */
 export const WIDE_POD = "bulk_pod-1";
 

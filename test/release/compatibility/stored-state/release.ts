@@ -76,7 +76,7 @@ export async function startRelease(
     steps,
     async read<Result>(...command: readonly string[]) {
       const run = promisify(execFile);
-      const words = checkout === ROOT ? await withoutWait(command) : command;
+      const words = await withoutWait(command);
       const { stdout } = await run(process.execPath, [...cli, ...words], { ...options, env });
       const document: Result = JSON.parse(stdout);
       return document;

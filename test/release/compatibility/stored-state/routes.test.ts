@@ -52,9 +52,7 @@ describe("the state of 0.6.2", { timeout: 600_000 }, () => {
     ]);
   });
 
-  it("opens with its routes, health and version floors, and changes no host's policy", {
-    tags: "core",
-  }, async () => {
+  it("opens with its routes, health and version floors, and changes no host's policy", async () => {
     const { endpoints, callers, forgotten = {} } = report;
     const policies = readHostPolicies(stateDir);
     await using release = await openFixture(stateDir, report);

@@ -15,8 +15,10 @@ import {
   CONTAINERS_FIXTURE,
   DELETED_FIXTURE,
   FOLLOWED_FIXTURE,
+  IN_CORE,
   listFixtures,
   listReported,
+  ONE_LOG_FIXTURE,
   OWNERS_FIXTURE,
   ROUTES_FIXTURE,
   reportRules,
@@ -32,9 +34,6 @@ import { readHostPolicies } from "./host-policies.ts";
 import { openFixture } from "./open-fixture.ts";
 
 const SETTLED = listFixtures().filter((name) => name !== UNCONFIRMED_FIXTURE);
-
-/** The fixtures that the core opens. */
-const IN_CORE = [ROUTES_FIXTURE, TEAMS_FIXTURE, OWNERS_FIXTURE];
 
 /** The Kubernetes node of the fixtures with guests. */
 const NODE = "node-1";
@@ -52,6 +51,7 @@ const WITH_NAMES = [
   FOLLOWED_FIXTURE,
   TEAMS_FIXTURE,
   OWNERS_FIXTURE,
+  ONE_LOG_FIXTURE,
 ];
 
 let stateDir: string;
@@ -74,7 +74,7 @@ function afterUpgrade(
 ) {
   const isOld = !WITH_NAMES.includes(fixture);
   const [isNode, isPod] = [workload.id === NODE, workload.id.startsWith("shop_")];
-  const movesRoute = report.followedRoutes !== undefined && fixture !== OWNERS_FIXTURE;
+  const movesRoute = [FOLLOWED_FIXTURE, TEAMS_FIXTURE].includes(fixture);
   const added = [
     ...(isOld && isNode ? ["new-pods:enforced"] : []),
     ...(isOld && report.quarantines?.length ? ["quarantine"] : []),

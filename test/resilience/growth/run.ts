@@ -13,7 +13,7 @@ import { readFootprint, saveFootprint } from "./footprint.ts";
 
 /** Enough to fill the short lists of recent removals before the first measurement. */
 const WARM_UP_ROLLOUTS = 7;
-/** Longer than any retention period. AUDIT has the longest, a year. */
+/** Longer than any retention period that follows the calendar. AUDIT has the longest, a year. */
 const AGE_MS = 400 * 86_400_000;
 
 /**
@@ -26,6 +26,7 @@ const NOISE_BYTES = 36;
 const EXEMPT: ReadonlyMap<string, string> = new Map([
   ["ChangeLog.#changes", "keeps a limited number of the registrar's changes"],
   ["Interner.#values", "is cleared when it is full"],
+  ["stream HISTORY", "ages only in recorded time, and so not when this run skips the calendar"],
   [WEAK_TABLES, "follows keys that are held, and counted, elsewhere"],
   [CODE, "follows V8's optimizer"],
 ]);

@@ -70,6 +70,7 @@ function measure(name: string, directory: string): void {
   ];
   const { status, stdout, stderr, error } = spawnSync("docker", args.flat(), { encoding: "utf8" });
   if (error !== undefined) throw error;
+  if (status !== 0) process.exitCode = 1;
   const figures = status === 0 ? JSON.parse(stdout) : { status, error: stderr.slice(0, 500) };
   report({
     bench: "agent-memory",

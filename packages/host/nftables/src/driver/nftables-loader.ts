@@ -14,6 +14,9 @@ const ELEMENT_COMMAND = /^(add|delete) element /m;
 /** A change of elements has stalled after this time, plus 1 ms for each `CHARACTERS_PER_MS` of its script. */
 const STALL_MS = 10_000;
 const CHARACTERS_PER_MS = 50;
+/** Each set that it declares or deletes adds this. Replacing 2,160 sets can take over 20 s. */
+const MS_PER_SET = 20;
+const SET_COMMAND = /^\s*(delete )?set /gm;
 /**
  * The least time between a transaction and a batch that starts another update. The planner's order
  * is safe for a packet that overlaps one commit, and a commit does not wait for packets.
@@ -114,7 +117,7 @@ export class NftLoader {
     const script = await adaptVerdictMaps(this.#nft, text);
     if (!ELEMENT_COMMAND.test(script)) return this.#session.run(script, ending);
     if (this.#hasStalled) return this.#runTerse(script + ending, findKeptChain(from, to));
-    const limitMs = Math.min(TIMEOUT_MS, STALL_MS + Math.round(script.length / CHARACTERS_PER_MS));
+    const limitMs = stallLimitMs(script);
     const timer = setTimeout(() => {
       this.#hasStalled = true;
     }, limitMs);
@@ -131,6 +134,12 @@ export class NftLoader {
     this.#hasStalled = ok || !script.includes(`delete table ${this.#table}\n`);
     return { ok, errorText };
   }
+}
+
+function stallLimitMs(script: string): number {
+  const sets = script.match(SET_COMMAND)?.length ?? 0;
+  const workMs = Math.round(script.length / CHARACTERS_PER_MS) + sets * MS_PER_SET;
+  return Math.min(TIMEOUT_MS, STALL_MS + workMs);
 }
 
 /** Returns a chain that exists throughout an update. */

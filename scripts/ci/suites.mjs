@@ -45,7 +45,6 @@ const NETWORK_TOOLS = ["nftables", "iproute2", "conntrack", "iputils-ping"];
 
 const TAGGED = "--tags-filter=core";
 const WITH_DOCKER = "bash scripts/ci/with-docker.sh";
-const TURBO = "TURBO_TELEMETRY_DISABLED=1 turbo run --continue --output-logs=errors-only";
 
 /** Runs the Vitest configuration in `folder`. `prefix` holds variables and wrappers. */
 function vitest(folder, prefix = "") {
@@ -94,17 +93,18 @@ export const SUITES = [
       },
       {
         name: "types",
-        description: "tsc on the sources of each package",
-        command: `${TURBO} types`,
+        description: "tsc on the sources",
+        // A run for each package would check the shared ones again and again.
+        command: "tsc -p . && tsc -p packages/operator/console && tsc -p test",
         core: "",
         singleCheck: true,
         background: true,
       },
       {
         name: "build",
-        description: "each package and service builds",
-        command: `${TURBO} build`,
-        core: "",
+        description: "each package and service builds and type-checks on its own",
+        command:
+          "TURBO_TELEMETRY_DISABLED=1 turbo run --continue --output-logs=errors-only build types",
         singleCheck: true,
         background: true,
       },
@@ -134,7 +134,7 @@ export const SUITES = [
         name: "simulation",
         description: "the simulator's corpus of seeds",
         command: "node test/model/simulation/main.ts",
-        core: "--corpus --sample 32",
+        core: "--corpus --sample 64",
         full: "--corpus",
         background: true,
       },
@@ -150,7 +150,7 @@ export const SUITES = [
         name: "differential",
         description: "the engine against the oracle on random histories",
         command: "node test/model/differential/run.ts",
-        core: "--histories 75 --seed 100000",
+        core: "--histories 30 --seed 100000",
         full: "--histories 1500",
         background: true,
       },

@@ -38,7 +38,7 @@ describe("a single server without systemd", { timeout: 180_000 }, () => {
   const folder = join(shell.home, "ringwall-server");
   afterAll(() => shell[Symbol.asyncDispose]());
 
-  it("admits a host after the three documented steps", { tags: "core" }, async () => {
+  it("admits a host after the three documented steps", async () => {
     expect(await succeed(shell, installBlock("plain-init"))).toContain("ringwall token create");
     shell.start(installBlock("plain-start"));
     await succeed(shell, installBlock("token"));

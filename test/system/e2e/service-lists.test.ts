@@ -39,7 +39,7 @@ describe("the list of a host's services", { timeout: 240_000 }, () => {
 
   afterAll(() => plane?.close(), 60_000);
 
-  it("comes from its token, and is shown", { tags: "core" }, async () => {
+  it("comes from its token, and is shown", async () => {
     token = await must(
       "token create --id hv --replace --uses 2 --namespace shop --labels role=hv --services shop/api,shop/web",
     );

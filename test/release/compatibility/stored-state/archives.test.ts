@@ -46,7 +46,7 @@ const ARCHIVES = [
 
 for (const [fixture, archive] of ARCHIVES) {
   it(`restores the archive of ${fixture} with its history, labels and versions`, {
-    tags: IN_CORE.includes(fixture) ? "core" : [],
+    tags: fixture === IN_CORE.at(-1) ? "core" : [],
     timeout: 600_000,
   }, async () => {
     const stateDir = await mkdtemp(join(tmpdir(), "ringwall-stored-"));

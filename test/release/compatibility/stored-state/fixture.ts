@@ -48,14 +48,14 @@ export const REPOS_FOLDER = "repos";
 export const AUTHOR_FOLDER = "sam";
 /** What the container host's agent saved while its disk failed. */
 export const SPARE_FOLDER = `${CONTAINER_HOST}-spare`;
+/** The one pod with a wide set that a report has. The others have the same policy. */
+export const WIDE_POD = "bulk_pod-1";
 
 /** The fixture of 0.9.0. It has the same content, with one log each in RENDERED and VERSIONS. */
 export const ONE_LOG_FIXTURE = "format-2-0.9.0";
 
 /** The two newest releases. The core opens their stores, and restores the last one's archive. */
 export const IN_CORE = [OWNERS_FIXTURE, ONE_LOG_FIXTURE];
-/** The one pod with a wide set that a report has. The others have the same policy. */
-export const WIDE_POD = "bulk_pod-1";
 
 /** What a release reports about its state. */
 export interface StateReport {

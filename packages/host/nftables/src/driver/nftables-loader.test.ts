@@ -34,11 +34,11 @@ async function runSlowly(script: string) {
   return await answer;
 }
 
-it("takes a change of one element for stalled after 30 s", async () => {
+it("gives up on a change of one element that takes 30 s", async () => {
   expect(await runSlowly(ELEMENT)).toContain("timed out");
 });
 
-it("waits as long for a transaction that deletes thousands of sets", async () => {
+it("waits 30 s for a transaction that deletes thousands of sets", async () => {
   const deletions = Array.from({ length: 2160 }, (_, index) => `delete set inet t s${index}\n`);
   expect(await runSlowly(deletions.join("") + ELEMENT)).toEqual({ ok: true, errorText: "" });
 });

@@ -14,7 +14,7 @@ const ELEMENT_COMMAND = /^(add|delete) element /m;
 /** A change of elements has stalled after this time, plus 1 ms for each `CHARACTERS_PER_MS` of its script. */
 const STALL_MS = 10_000;
 const CHARACTERS_PER_MS = 50;
-/** Each set that it declares or deletes adds this. Replacing 2,160 sets can take over 20 s. */
+/** Extra time for each set that the script declares or deletes. Replacing 2,160 sets can take over 20 s. */
 const MS_PER_SET = 20;
 const SET_COMMAND = /^\s*(delete )?set /gm;
 /**
